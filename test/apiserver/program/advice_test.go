@@ -4,6 +4,8 @@
 package program_test
 
 import (
+	"bytes"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -12,11 +14,12 @@ import (
 	"testing"
 )
 
-// awkwardName has what shells and make treat specially.
+// awkwardName is a directory name with characters that are special to shells and to make. The
+// commands that the server suggests to its user must quote it correctly.
 const awkwardName = `Ann's  "My Projects" (2) [old] $HOME & #1!`
 
-// underMake runs the program in dir as make run does, and returns its last line.
-func underMake(t *testing.T, dir string, args ...string) string {
+// lastLineUnderMake runs the server in dir as "make run" does, and returns its last line of output.
+func lastLineUnderMake(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	cmd := command(t, args...)
 	cmd.Dir = dir
@@ -27,8 +30,9 @@ func underMake(t *testing.T, dir string, args ...string) string {
 	return lines[len(lines)-1]
 }
 
-// dataOf pastes a make command into a shell, and returns the DATA that a Makefile gets.
-func dataOf(t *testing.T, line string) string {
+// makeDataVariable runs a "make run" command line in a shell, and returns the value of DATA that
+// the Makefile sees. That is "default" if the command line does not set it.
+func makeDataVariable(t *testing.T, line string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
 	cmd.Dir = t.TempDir()
@@ -39,58 +43,81 @@ func dataOf(t *testing.T, line string) string {
 	return strings.TrimSpace(string(out))
 }
 
+// A server that is stopped by a signal prints the make command that restarts it with the same data.
 func TestMakeRunStartsItAgain(t *testing.T) {
+	const stopServer = "kill $PPID; exec sleep 60"
 	dir := t.TempDir()
-	for data, want := range map[string]string{filepath.Join(dir, ".wherry"): "default", awkwardName: awkwardName} {
-		last := underMake(t, dir, "--data-dir", data, "exec", "--", "sh", "-c", "kill $PPID; exec sleep 60")
-		_, line, _ := strings.Cut(last, "To start it again: ")
-		if got := dataOf(t, line); got != want {
-			t.Errorf("%q gives DATA=%q, want %q", last, got, want)
+	tests := []struct{ dataDir, wantDATA string }{
+		{dataDir: filepath.Join(dir, ".wherry"), wantDATA: "default"},
+		{dataDir: awkwardName, wantDATA: awkwardName},
+	}
+	for _, tc := range tests {
+		advice := lastLineUnderMake(t, dir, "--data-dir", tc.dataDir, "exec", "--", "sh", "-c", stopServer)
+
+		_, makeCommand, _ := strings.Cut(advice, "To start it again: ")
+		if got := makeDataVariable(t, makeCommand); got != tc.wantDATA {
+			t.Errorf("%q gives DATA=%q, want %q", advice, got, tc.wantDATA)
 		}
 	}
 }
 
-// The modes are those that WSL shows for a Windows drive, without and with a umask for the mount.
+// If other users can read the credentials, the server suggests a directory in /var/tmp.
 func TestUnsuitableDirectoryAdvisesAnother(t *testing.T) {
+	// WSL shows these modes for a Windows drive that is mounted without and with a umask.
 	for _, mode := range []fs.FileMode{0o777, 0o755} {
-		dir := filepath.Join(t.TempDir(), awkwardName)
-		data := filepath.Join(dir, ".wherry")
-		credentials := filepath.Join(data, "identity.pem")
-		must(t, os.MkdirAll(data, 0o700), os.WriteFile(credentials, nil, 0o600), os.Chmod(data, mode), os.Chmod(credentials, mode))
-		last := underMake(t, dir, "exec", "--", "true")
-		_, line, _ := strings.Cut(last, "To use another directory: ")
-		if got, want := dataOf(t, line), "/var/tmp/wherry-"+awkwardName; got != want {
-			t.Errorf("mode %04o: %q gives DATA=%q, want %q", mode, last, got, want)
+		projectDir := filepath.Join(t.TempDir(), awkwardName)
+		dataDir := filepath.Join(projectDir, ".wherry")
+		credentials := filepath.Join(dataDir, "identity.pem")
+		must(t, os.MkdirAll(dataDir, 0o700))
+		must(t, os.WriteFile(credentials, nil, 0o600))
+		must(t, os.Chmod(dataDir, mode), os.Chmod(credentials, mode))
+
+		advice := lastLineUnderMake(t, projectDir, "exec", "--", "true")
+
+		_, makeCommand, _ := strings.Cut(advice, "To use another directory: ")
+		if got, want := makeDataVariable(t, makeCommand), "/var/tmp/wherry-"+awkwardName; got != want {
+			t.Errorf("mode %04o: %q gives DATA=%q, want %q", mode, advice, got, want)
 		}
 	}
 }
 
+// For a corrupt log, both a start and "check" suggest a repair rather than another directory.
 func TestRepairCommandsAreQuoted(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), awkwardName)
-	must(t, os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "log-0000000000000001"), []byte(strings.Repeat("x", 8192)), 0o600))
-	want := "repair --data-dir " + shellQuoted(dir)
-	for _, args := range [][]string{{"--data-dir", dir, "exec", "--", "true"}, {"check", "--data-dir", dir}} {
-		if last := underMake(t, dir, args...); !strings.Contains(last, want) || strings.Contains(last, "DATA=") {
-			t.Errorf("%q prints %q, want only the advice %s", args, last, want)
+	must(t, os.Mkdir(dir, 0o700))
+	junk := bytes.Repeat([]byte("x"), 8192)
+	must(t, os.WriteFile(filepath.Join(dir, firstLogFile), junk, 0o600))
+
+	for _, args := range [][]string{
+		{"--data-dir", dir, "exec", "--", "true"},
+		{"check", "--data-dir", dir},
+	} {
+		advice := lastLineUnderMake(t, dir, args...)
+
+		wantContains(t, fmt.Sprint("advice of ", args), advice, "repair --data-dir "+shellQuoted(dir))
+		if strings.Contains(advice, "DATA=") {
+			t.Errorf("%q prints %q, want no advice to use another directory", args, advice)
 		}
 	}
 }
 
+// The server makes a group-writable directory private, and leaves the user's files in it alone.
 func TestDirectoryMadeUnderUmask002(t *testing.T) {
 	dir := t.TempDir()
-	own := filepath.Join(dir, "notes")
-	must(t, os.WriteFile(own, []byte("mine"), 0o600), os.Chmod(own, 0o664), os.Chmod(dir, 0o775))
-	if last, want := underMake(t, dir, "--data-dir", dir, "exec", "--", "true"), "from 0775 to 0700"; !strings.Contains(last, want) {
-		t.Errorf("got %q, want a note with %q", last, want)
-	}
-	for name, want := range map[string]fs.FileMode{".": 0o700, "identity.pem": 0o600, "kubeconfig": 0o600, "notes": 0o664} {
+	userFile := filepath.Join(dir, "notes")
+	must(t, os.WriteFile(userFile, []byte("mine"), 0o600))
+	must(t, os.Chmod(userFile, 0o664), os.Chmod(dir, 0o775))
+
+	note := lastLineUnderMake(t, dir, "--data-dir", dir, "exec", "--", "true")
+
+	wantContains(t, "last line", note, "from 0775 to 0700")
+	wantModes := map[string]fs.FileMode{".": 0o700, "identity.pem": 0o600, "kubeconfig": 0o600, "notes": 0o664}
+	for name, want := range wantModes {
 		info, err := os.Stat(filepath.Join(dir, name))
 		must(t, err)
 		if got := info.Mode().Perm(); got != want {
-			t.Errorf("%s has the mode %04o, want %04o", name, got, want)
+			t.Errorf("mode of %s = %04o, want %04o", name, got, want)
 		}
 	}
-	if got, err := os.ReadFile(own); string(got) != "mine" {
-		t.Errorf("the user's file has %q, %v; want mine", got, err)
-	}
+	wantFileContent(t, userFile, "mine")
 }

@@ -6,7 +6,6 @@ package program_test
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,29 +16,36 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-const lostText = "was deleted or replaced while the server was running"
+const (
+	dataDirLostMessage = "was deleted or replaced while the server was running"
+	firstLogFile       = "log-0000000000000001"
+)
 
+// The server survives a rename of its data directory. After a deletion, it must reject writes and
+// exit, because the writes would be lost.
 func TestServerStopsWithoutItsDataDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	p := start(t, "--data-dir", dir)
+	server := start(t, "--data-dir", dir)
+	configMaps := server.client(t).CoreV1().ConfigMaps("default")
+
 	must(t, os.Rename(dir, dir+".moved"))
-	_, err := p.client(t).CoreV1().ConfigMaps("default").Create(t.Context(), configMap("renamed"), metav1.CreateOptions{})
+	_, err := configMaps.Create(t.Context(), configMap("renamed"), metav1.CreateOptions{})
 	must(t, err)
 
 	must(t, os.RemoveAll(dir+".moved"))
-	if _, err := p.client(t).CoreV1().ConfigMaps("default").Create(t.Context(), configMap("lost"), metav1.CreateOptions{}); err == nil {
-		t.Error("a write after the deletion succeeds")
+	_, err = configMaps.Create(t.Context(), configMap("lost"), metav1.CreateOptions{})
+	if err == nil {
+		t.Error("a write after the deletion succeeded, want an error")
 	}
-	if status := p.wait(t); status != 1 || !strings.Contains(p.stderr.String(), lostText) {
-		t.Errorf("got the status %d and %q, want 1 and %q", status, p.stderr, lostText)
-	}
-	if entries, err := os.ReadDir(filepath.Dir(dir)); err != nil || len(entries) > 0 {
-		t.Errorf("the server has left %v (%v), want nothing", entries, err)
-	}
+
+	wantExitStatus(t, server.wait(t), 1)
+	wantContains(t, "standard error", server.stderr.String(), dataDirLostMessage)
+	wantEmptyDir(t, filepath.Dir(dir))
 }
 
-// background starts the program. The result waits for its end, and returns its status and output.
-func background(t *testing.T, args ...string) (*os.Process, func() (int, string)) {
+// startInBackground starts the server without waiting until it is ready. The returned function
+// waits for it to exit, and returns its exit status and output.
+func startInBackground(t *testing.T, args ...string) (*os.Process, func() (int, string)) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), startLimit)
 	t.Cleanup(cancel)
@@ -54,52 +60,103 @@ func background(t *testing.T, args ...string) (*os.Process, func() (int, string)
 	}
 }
 
+// "apiserver exec" fails only if its command is still running when the deletion is noticed.
 func TestExecAfterItsDataDirectoryIsDeleted(t *testing.T) {
-	for name, c := range map[string]struct {
-		script string
-		status int
-		want   string
+	tests := map[string]struct {
+		script     string // $0 is the data directory
+		wantStatus int
+		wantOutput string
 	}{
-		"the command goes on":        {`rm -r "$0" && exec sleep 600`, 1, lostText},
-		"a shell ignores the signal": {`trap "" TERM; rm -r "$0"; sleep 20; echo lived on`, 1, "lived on"},
-		"the command ends":           {`rm -r "$0"`, 0, ""},
-	} {
+		"the command goes on": {
+			script:     `rm -r "$0" && exec sleep 600`,
+			wantStatus: 1,
+			wantOutput: dataDirLostMessage,
+		},
+		"a shell ignores the signal": {
+			script:     `trap "" TERM; rm -r "$0"; sleep 20; echo lived on`,
+			wantStatus: 1,
+			wantOutput: "lived on",
+		},
+		"the command ends": {script: `rm -r "$0"`, wantStatus: 0},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
-			_, wait := background(t, "--data-dir", dir, "exec", "--", "sh", "-c", c.script, dir)
-			if status, output := wait(); status != c.status || !strings.Contains(output, c.want) {
-				t.Errorf("got the status %d and %q, want %d and %q", status, output, c.status, c.want)
-			}
+
+			_, wait := startInBackground(t, "--data-dir", dir, "exec", "--", "sh", "-c", tc.script, dir)
+			status, output := wait()
+
+			wantExitStatus(t, status, tc.wantStatus)
+			wantContains(t, "output", output, tc.wantOutput)
 		})
 	}
 }
 
-// The kubeconfig is written at the end of a start, when the path may lead to another directory.
+// The server writes its kubeconfig at the end of its start. If the path leads to another directory
+// by then, it must fail without writing there.
 func TestDataDirectoryIsReplacedDuringTheStart(t *testing.T) {
-	for name, c := range map[string]struct {
-		remove func(dir string) error
-		want   string
+	tests := map[string]struct {
+		remove     func(dir string) error
+		wantOutput string
 	}{
-		"deleted": {os.RemoveAll, lostText},
-		"renamed": {func(dir string) error { return os.Rename(dir, dir+".moved") }, "was moved while the server was starting"},
-	} {
+		"deleted": {remove: os.RemoveAll, wantOutput: dataDirLostMessage},
+		"renamed": {
+			remove:     func(dir string) error { return os.Rename(dir, dir+".moved") },
+			wantOutput: "was moved while the server was starting",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
-			server, wait := background(t, "--data-dir", dir, "--cluster", "exec", "--", "true")
+			server, wait := startInBackground(t, "--data-dir", dir, "--cluster", "exec", "--", "true")
+			// The credentials appear early in the start. eventually multiplies its limit by busy.
 			eventually(t, startLimit/busy, func() string {
 				if _, err := os.Stat(filepath.Join(dir, "identity.pem")); err != nil {
-					return fmt.Sprint(err)
+					return err.Error()
 				}
 				return ""
 			})
-			must(t, server.Signal(syscall.SIGSTOP), c.remove(dir), os.Mkdir(dir, 0o700), server.Signal(syscall.SIGCONT))
 
-			if status, output := wait(); status != 1 || !strings.Contains(output, c.want) {
-				t.Errorf("got the status %d and %q, want 1 and %q", status, output, c.want)
-			}
-			if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
-				t.Errorf("the new directory has %v (%v), want nothing", entries, err)
-			}
+			// Replace the directory while the server is paused.
+			must(t, server.Signal(syscall.SIGSTOP))
+			must(t, tc.remove(dir))
+			must(t, os.Mkdir(dir, 0o700))
+			must(t, server.Signal(syscall.SIGCONT))
+			status, output := wait()
+
+			wantExitStatus(t, status, 1)
+			wantContains(t, "output", output, tc.wantOutput)
+			wantEmptyDir(t, dir)
 		})
+	}
+}
+
+func wantExitStatus(t *testing.T, got, want int) {
+	t.Helper()
+	if got != want {
+		t.Errorf("exit status = %d, want %d", got, want)
+	}
+}
+
+func wantContains(t *testing.T, what, got string, parts ...string) {
+	t.Helper()
+	for _, want := range parts {
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want it to contain %q", what, got, want)
+		}
+	}
+}
+
+func wantEmptyDir(t *testing.T, dir string) {
+	t.Helper()
+	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
+		t.Errorf("ReadDir(%s) = %v, %v, want no entries", dir, entries, err)
+	}
+}
+
+func wantFileContent(t *testing.T, path, want string) {
+	t.Helper()
+	if got, err := os.ReadFile(path); err != nil || string(got) != want {
+		t.Errorf("ReadFile(%s) = %.200q, %v, want %.200q", path, got, err, want)
 	}
 }

@@ -4,6 +4,7 @@
 package program_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,95 +21,107 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 
+// These tests cover deprecated features that must keep working: the subcommands "check" and
+// "repair --to", and the former names of controllers.
+
+// "check" finds a flipped bit. "repair --to" then copies the credentials and everything before the
+// damage to a new directory, and leaves the original unchanged.
 func TestCheckAndRepair(t *testing.T) {
-	made := t.TempDir()
-	p := start(t, "--data-dir", made)
-	c := p.client(t)
-	m, err := c.CoreV1().ConfigMaps("default").Create(t.Context(), configMap("precious"), metav1.CreateOptions{})
+	ctx, dir := t.Context(), t.TempDir()
+	original := start(t, "--data-dir", dir)
+	configMaps := original.client(t).CoreV1().ConfigMaps("default")
+	stored, err := configMaps.Create(ctx, configMap("precious"), metav1.CreateOptions{})
 	must(t, err)
-	// Something must lie behind it, for the damage to be in.
-	for range 3 {
-		m.Data["k"] += "x"
-		m, err = c.CoreV1().ConfigMaps("default").Update(t.Context(), m, metav1.UpdateOptions{})
+	for range 3 { // so that damage to the last write leaves earlier versions of the object
+		stored.Data["k"] += "x"
+		stored, err = configMaps.Update(ctx, stored, metav1.UpdateOptions{})
 		must(t, err)
 	}
-	p.stop(t)
+	original.stop(t)
+	wantContains(t, "check before the damage", runSuccessfully(t, "check", "--data-dir", dir), "revision")
 
-	out, err := command(t, "check", "--data-dir", made).Output()
-	if err != nil || !strings.Contains(string(out), "revision") {
-		t.Errorf("a sound folder: %s, %v", out, err)
-	}
-	logs, err := filepath.Glob(filepath.Join(made, "log-*"))
+	// Flip a bit in the last write of the object.
+	logs, err := filepath.Glob(filepath.Join(dir, "log-*"))
 	must(t, err)
-	data, err := os.ReadFile(logs[len(logs)-1])
+	lastLog := logs[len(logs)-1]
+	logData, err := os.ReadFile(lastLog)
 	must(t, err)
-	at := strings.LastIndex(string(data), "precious")
-	data[at] ^= 1
-	must(t, os.WriteFile(logs[len(logs)-1], data, 0o600))
+	logData[bytes.LastIndex(logData, []byte("precious"))] ^= 1
+	must(t, os.WriteFile(lastLog, logData, 0o600))
+	wantContains(t, "check after the damage", runFailingCheck(t, dir), "repair")
 
-	broken, err := command(t, "check", "--data-dir", made).CombinedOutput()
-	if err == nil || !strings.Contains(string(broken), "repair") {
-		t.Errorf("a damaged folder: %s, %v; want a status other than 0 and the remedy", broken, err)
+	refused(t, exitBadUsage, []string{"repair", "--data-dir", dir, "--to", ""}, "new folder")
+	repairedDir := filepath.Join(t.TempDir(), "saved")
+	runSuccessfully(t, "repair", "--data-dir", dir, "--to", repairedDir)
+	wantFileContent(t, lastLog, string(logData))
+
+	repaired := start(t, "--data-dir", repairedDir)
+	got, err := repaired.client(t).CoreV1().ConfigMaps("default").Get(ctx, "precious", metav1.GetOptions{})
+	must(t, err)
+	if got.UID != stored.UID {
+		t.Errorf("UID after the repair = %s, want %s", got.UID, stored.UID)
 	}
-	refused(t, 2, []string{"repair", "--data-dir", made, "--to", ""}, "new folder")
-	saved := filepath.Join(t.TempDir(), "saved")
-	if out, err := command(t, "repair", "--data-dir", made, "--to", saved).CombinedOutput(); err != nil {
-		t.Fatalf("repair: %s, %v", out, err)
-	}
-	if now, _ := os.ReadFile(logs[len(logs)-1]); string(now) != string(data) {
-		t.Error("repair changed the damaged folder")
-	}
-	q := start(t, "--data-dir", saved)
-	now, err := q.client(t).CoreV1().ConfigMaps("default").Get(t.Context(), "precious", metav1.GetOptions{})
-	if err != nil || now.UID != m.UID {
-		t.Errorf("the saved object is %v, %v", now, err)
-	}
-	if q.config(t).BearerToken != p.config(t).BearerToken {
-		t.Error("the saved folder has another identity")
+	if repaired.config(t).BearerToken != original.config(t).BearerToken {
+		t.Error("the repaired directory has a new token, want the original one")
 	}
 }
 
-// TestDeprecatedControllerNames leaves out three controllers, sees that their work is not done, and then starts them.
+// Controllers can still be disabled and started by their former names and options.
 func TestDeprecatedControllerNames(t *testing.T) {
 	names := []string{"garbage", "namespaces", "serviceaccounts"}
-	for name, leaveOut := range map[string]func(*server.Options){
+	type work struct{ orphanCollected, namespaceDeleted, accountCreated bool }
+	allDone := work{orphanCollected: true, namespaceDeleted: true, accountCreated: true}
+
+	for name, disableControllers := range map[string]func(*server.Options){
 		"names": func(o *server.Options) { o.Without = names },
 		"fields": func(o *server.Options) {
 			o.NoGarbageCollector, o.NoNamespaceDeleter, o.NoServiceAccounts = true, true, true
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, config := t.Context(), serve(t, leaveOut).Config()
-			c := clientFor(t, config)
+			ctx := t.Context()
+			config := serve(t, disableControllers).Config()
+			client := clientFor(t, config)
+			api := client.CoreV1()
+			workDone := func() work {
+				_, orphanErr := api.ConfigMaps("default").Get(ctx, "orphan", metav1.GetOptions{})
+				_, namespaceErr := api.Namespaces().Get(ctx, "deleted", metav1.GetOptions{})
+				_, accountErr := api.ServiceAccounts("default").Get(ctx, "default", metav1.GetOptions{})
+				return work{
+					orphanCollected:  apierrors.IsNotFound(orphanErr),
+					namespaceDeleted: apierrors.IsNotFound(namespaceErr),
+					accountCreated:   accountErr == nil,
+				}
+			}
+
+			// Give the controllers something to do.
 			orphan := configMap("orphan")
 			orphan.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: "gone", UID: "gone"}}
-			_, err := c.CoreV1().ConfigMaps("default").Create(ctx, orphan, metav1.CreateOptions{})
+			_, err := api.ConfigMaps("default").Create(ctx, orphan, metav1.CreateOptions{})
 			must(t, err)
-			newNamespace(t, c, "deleted")
-			must(t, c.CoreV1().Namespaces().Delete(ctx, "deleted", metav1.DeleteOptions{}))
-			differs := func(done bool) string {
-				_, garbage := c.CoreV1().ConfigMaps("default").Get(ctx, "orphan", metav1.GetOptions{})
-				_, namespace := c.CoreV1().Namespaces().Get(ctx, "deleted", metav1.GetOptions{})
-				_, account := c.CoreV1().ServiceAccounts("default").Get(ctx, "default", metav1.GetOptions{})
-				if got := [3]bool{apierrors.IsNotFound(garbage), apierrors.IsNotFound(namespace), account == nil}; got != [3]bool{done, done, done} {
-					return fmt.Sprintf("the work of %v is done: %v, want %t", names, got, done)
-				}
-				return ""
+			newNamespace(t, client, "deleted")
+			must(t, api.Namespaces().Delete(ctx, "deleted", metav1.DeleteOptions{}))
+
+			time.Sleep(time.Second) // time for a controller that runs by mistake
+			if got := workDone(); got != (work{}) {
+				t.Errorf("with the controllers disabled: got %+v, want nothing done", got)
 			}
-			time.Sleep(time.Second)
-			if d := differs(false); d != "" {
-				t.Error(d)
-			}
+
 			set, err := controllers.Start(ctx, config, names...)
 			must(t, err)
 			defer set.Stop()
-			eventually(t, 15*time.Second, func() string { return differs(true) })
+			eventually(t, 15*time.Second, func() string {
+				if got := workDone(); got != allDone {
+					return fmt.Sprintf("got %+v, want everything done", got)
+				}
+				return ""
+			})
 		})
 	}
 }
 
-// soundFolder returns a data folder with an empty store and credentials.
-func soundFolder(t *testing.T) string {
+// newValidDataDir returns a data folder with an empty store and credentials.
+func newValidDataDir(t *testing.T) string {
 	dir := t.TempDir()
 	s, err := file.Open(file.Options{Dir: dir})
 	must(t, err)
@@ -117,48 +130,90 @@ func soundFolder(t *testing.T) string {
 	return dir
 }
 
+// A refused command says why, and neither overwrites nor leaves behind any file.
 func TestCheckAndRepairRefuse(t *testing.T) {
-	dir, empty, taken := soundFolder(t), t.TempDir(), t.TempDir()
-	theirs, inside, fresh := filepath.Join(taken, identity.FileName), filepath.Join(dir, "new"), filepath.Join(t.TempDir(), "new")
-	must(t, os.WriteFile(theirs, []byte("theirs"), 0o600))
-	refused(t, 1, []string{"repair", "--data-dir", dir, "--to", taken}, identity.FileName)
-	if data, err := os.ReadFile(theirs); string(data) != "theirs" {
-		t.Errorf("other credentials were overwritten (%v)", err)
-	}
-	refused(t, 1, []string{"repair", "--data-dir", dir, "--to", inside}, "outside")
-	refused(t, 2, []string{"check", "--data-dir", dir, "--to", fresh}, "--to", "repair")
-	refused(t, 1, []string{"check", "--data-dir", empty}, "no store")
-	refused(t, 1, []string{"repair", "--data-dir", empty, "--to", fresh}, "no store")
-	refused(t, 1, []string{"repair", "--data-dir", empty}, "no store")
-	s, err := file.Open(file.Options{Dir: dir})
+	dir := newValidDataDir(t)
+	newDir := filepath.Join(t.TempDir(), "new")
+
+	// The destination already has credentials.
+	occupiedDir := t.TempDir()
+	otherCredentials := filepath.Join(occupiedDir, identity.FileName)
+	must(t, os.WriteFile(otherCredentials, []byte("theirs"), 0o600))
+	refused(t, exitFailed, []string{"repair", "--data-dir", dir, "--to", occupiedDir}, identity.FileName)
+	wantFileContent(t, otherCredentials, "theirs")
+
+	// The destination is inside the source.
+	nestedDir := filepath.Join(dir, "new")
+	refused(t, exitFailed, []string{"repair", "--data-dir", dir, "--to", nestedDir}, "outside")
+
+	// Only repair takes a destination.
+	refused(t, exitBadUsage, []string{"check", "--data-dir", dir, "--to", newDir}, "--to", "repair")
+
+	// The source is empty.
+	emptyDir := t.TempDir()
+	refused(t, exitFailed, []string{"check", "--data-dir", emptyDir}, "no store")
+	refused(t, exitFailed, []string{"repair", "--data-dir", emptyDir, "--to", newDir}, "no store")
+	refused(t, exitFailed, []string{"repair", "--data-dir", emptyDir}, "no store")
+
+	// The source is open.
+	store, err := file.Open(file.Options{Dir: dir})
 	must(t, err)
-	refused(t, 1, []string{"repair", "--data-dir", dir, "--to", fresh}, "in use")
-	must(t, s.Close())
-	for _, path := range []string{inside, fresh} {
+	refused(t, exitFailed, []string{"repair", "--data-dir", dir, "--to", newDir}, "in use")
+	must(t, store.Close())
+
+	for _, path := range []string{nestedDir, newDir} {
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
-			t.Errorf("%s was left behind (%v)", path, err)
+			t.Errorf("Stat(%s) = %v, want it not to exist", path, err)
 		}
 	}
 }
 
+// Both commands name a file that contains only junk, and the repaired copy has valid credentials.
 func TestCheckAndRepairJunk(t *testing.T) {
-	for _, name := range []string{identity.FileName, "log-0000000000000001"} {
-		dir, saved := soundFolder(t), filepath.Join(t.TempDir(), "saved")
-		path := filepath.Join(dir, name)
-		must(t, os.WriteFile(path, []byte("junk"), 0o600))
-		out, err := command(t, "check", "--data-dir", dir).CombinedOutput()
-		if text := string(out); err == nil || !strings.Contains(text, "problem: "+path) ||
-			strings.Count(text, "apiserver repair") != 1 || !strings.Contains(text, "--to NEW") {
-			t.Errorf("check: %s, %v; want the damage and one remedy", out, err)
+	for _, name := range []string{identity.FileName, firstLogFile} {
+		dir := newValidDataDir(t)
+		junkFile := filepath.Join(dir, name)
+		must(t, os.WriteFile(junkFile, []byte("junk"), 0o600))
+
+		output := runFailingCheck(t, dir)
+		wantContains(t, "check", output, "problem: "+junkFile, "--to NEW")
+		if got := strings.Count(output, "apiserver repair"); got != 1 {
+			t.Errorf("check suggests a repair %d times, want once:\n%s", got, output)
 		}
-		if out, err := command(t, "repair", "--data-dir", dir, "--to", saved).Output(); err != nil || !strings.Contains(string(out), path) {
-			t.Errorf("repair: %s, %v; want a note on %s", out, err, name)
-		}
-		if _, err := identity.Open(saved); err != nil {
-			t.Error(err)
-		}
-		if name == identity.FileName {
-			refused(t, 1, []string{"repair", "--data-dir", dir}, path, "remove it")
+
+		repairedDir := filepath.Join(t.TempDir(), "saved")
+		output = runSuccessfully(t, "repair", "--data-dir", dir, "--to", repairedDir)
+		wantContains(t, "repair", output, junkFile)
+		_, err := identity.Open(repairedDir)
+		must(t, err)
+
+		if name == identity.FileName { // a repair in place does not replace credentials
+			refused(t, exitFailed, []string{"repair", "--data-dir", dir}, junkFile, "remove it")
 		}
 	}
+}
+
+// The exit statuses of a refused command.
+const exitFailed, exitBadUsage = 1, 2
+
+// runSuccessfully runs the program, which must succeed, and returns its standard output.
+func runSuccessfully(t *testing.T, args ...string) string {
+	t.Helper()
+	cmd := command(t, args...)
+	cmd.Stderr = t.Output()
+	output, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%q failed: %v\n%s", args, err, output)
+	}
+	return string(output)
+}
+
+// runFailingCheck runs "check" on dir, which must fail, and returns all its output.
+func runFailingCheck(t *testing.T, dir string) string {
+	t.Helper()
+	output, err := command(t, "check", "--data-dir", dir).CombinedOutput()
+	if err == nil {
+		t.Errorf("check succeeded, want it to fail:\n%s", output)
+	}
+	return string(output)
 }

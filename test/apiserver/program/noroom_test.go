@@ -6,51 +6,55 @@
 package program_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
-// wantNoRoom runs the program with a limit for file sizes. It must fail, and name dir and the remedy.
-func wantNoRoom(t *testing.T, blocks, dir string, args ...string) {
-	t.Helper()
-	self := command(t, args...)
-	cmd := exec.Command("sh", append([]string{"-c", `ulimit -f "$0" && exec "$@"`, blocks}, self.Args...)...)
-	cmd.Env = self.Env
-	out, err := cmd.CombinedOutput()
-	if text := string(out); err == nil || !strings.Contains(text, "a file in "+dir+" ") || !strings.Contains(text, "raise that limit") {
-		t.Errorf("%v with a limit of %s blocks: got %v and %q, want an error with the directory and the remedy", args, blocks, err, out)
-	}
-}
-
+// A start that cannot write its files says why, and does not prevent a later start.
 func TestStartWithoutRoom(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	for _, blocks := range []string{"0", "100"} {
-		wantNoRoom(t, blocks, dir, "--data-dir", dir, "exec", "--", "true")
-	}
 
-	start(t, "--data-dir", dir)
+	wantFailureUnderSizeLimits(t, dir, "--data-dir", dir, "exec", "--", "true")
+
+	start(t, "--data-dir", dir) // fails the test unless the server becomes ready
 }
 
+// A repair that cannot write its files leaves nothing behind, and can be repeated.
 func TestRepairWithoutRoom(t *testing.T) {
-	dir, parent := soundFolder(t), t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "log-0000000000000001"), []byte("junk"), 0o600))
-	to := filepath.Join(parent, "new", "data")
+	dir := newValidDataDir(t)
+	must(t, os.WriteFile(filepath.Join(dir, firstLogFile), []byte("junk"), 0o600))
+	parent := t.TempDir()
+	destination := filepath.Join(parent, "new", "data")
+	repairToCopy := []string{"repair", "--data-dir", dir, "--to", destination}
+	repairInPlace := []string{"repair", "--data-dir", dir}
 
-	for target, args := range map[string][]string{to: {"repair", "--data-dir", dir, "--to", to}, dir: {"repair", "--data-dir", dir}} {
-		for _, blocks := range []string{"0", "100"} {
-			wantNoRoom(t, blocks, target, args...)
-		}
-	}
-	if left, err := os.ReadDir(parent); err != nil || len(left) > 0 {
-		t.Errorf("the failed repairs have left %v (%v), want nothing", left, err)
-	}
+	wantFailureUnderSizeLimits(t, destination, repairToCopy...)
+	wantFailureUnderSizeLimits(t, dir, repairInPlace...)
+	wantEmptyDir(t, parent)
 
-	for _, args := range [][]string{{"--to", to}, nil} {
-		if out, err := command(t, append([]string{"repair", "--data-dir", dir}, args...)...).CombinedOutput(); err != nil {
-			t.Errorf("repair %v with enough room: %v: %s", args, err, out)
+	runSuccessfully(t, repairToCopy...)
+	runSuccessfully(t, repairInPlace...)
+}
+
+// wantFailureUnderSizeLimits runs the program under "ulimit -f": first it can write nothing, and
+// then only small files. Both runs must fail with a message that names wantDir and the remedy.
+func wantFailureUnderSizeLimits(t *testing.T, wantDir string, args ...string) {
+	t.Helper()
+	program := command(t, args...)
+	for _, blocks := range []string{"0", "100"} {
+		cmd := exec.Command("sh", "-c", `ulimit -f "$0" && exec "$@"`, blocks)
+		cmd.Args = append(cmd.Args, program.Args...)
+		cmd.Env = program.Env
+
+		output, err := cmd.CombinedOutput()
+
+		what := fmt.Sprintf("%v with a limit of %s blocks", args, blocks)
+		if err == nil {
+			t.Errorf("%s succeeded, want it to fail", what)
 		}
+		wantContains(t, what, string(output), "a file in "+wantDir+" ", "raise that limit")
 	}
 }

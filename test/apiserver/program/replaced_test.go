@@ -4,11 +4,9 @@
 package program_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,53 +17,63 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 
+// If a user swaps a backup in without stopping the server, the server must reject writes and exit.
+// Otherwise it would confirm writes that its next start does not find.
 func TestBackupIsPutInPlaceUnderARunningServer(t *testing.T) {
-	dir, backup := filepath.Join(t.TempDir(), "data"), soundFolder(t)
-	p := start(t, "--data-dir", dir)
-	maps := p.client(t).CoreV1().ConfigMaps("default")
+	ctx := t.Context()
+	dir := filepath.Join(t.TempDir(), "data")
+	backup := newValidDataDir(t)
+	running := start(t, "--data-dir", dir)
+	configMaps := running.client(t).CoreV1().ConfigMaps("default")
+
+	// Moving the directory aside is harmless.
 	must(t, os.Rename(dir, dir+".old"))
-	_, err := maps.Create(t.Context(), configMap("confirmed"), metav1.CreateOptions{})
+	_, err := configMaps.Create(ctx, configMap("confirmed"), metav1.CreateOptions{})
 	must(t, err)
 
+	// Putting another one in its place stops the server.
 	must(t, os.Rename(backup, dir))
-	if _, err := maps.Create(t.Context(), configMap("rejected"), metav1.CreateOptions{}); err == nil {
-		t.Fatal("a write after the replacement succeeds")
+	_, err = configMaps.Create(ctx, configMap("rejected"), metav1.CreateOptions{})
+	if err == nil {
+		t.Fatal("a write after the replacement succeeded, want an error")
 	}
-	if status := p.wait(t); status != 1 || !strings.Contains(p.stderr.String(), dir+" "+lostText) {
-		t.Errorf("got the status %d and %q, want 1 and %q", status, p.stderr, lostText)
-	}
+	wantExitStatus(t, running.wait(t), 1)
+	wantContains(t, "standard error", running.stderr.String(), dir+" "+dataDirLostMessage)
 
-	maps = start(t, "--data-dir", dir+".old").client(t).CoreV1().ConfigMaps("default")
-	_, confirmed := maps.Get(t.Context(), "confirmed", metav1.GetOptions{})
-	_, rejected := maps.Get(t.Context(), "rejected", metav1.GetOptions{})
-	if confirmed != nil || !apierrors.IsNotFound(rejected) {
-		t.Errorf("reading the former directory gives %v and %v, want only the confirmed write", confirmed, rejected)
+	// The original directory has only the confirmed write.
+	restarted := start(t, "--data-dir", dir+".old")
+	configMaps = restarted.client(t).CoreV1().ConfigMaps("default")
+	if _, err := configMaps.Get(ctx, "confirmed", metav1.GetOptions{}); err != nil {
+		t.Errorf("Get(confirmed) = %v, want no error", err)
+	}
+	if _, err := configMaps.Get(ctx, "rejected", metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+		t.Errorf("Get(rejected) = %v, want NotFound", err)
 	}
 }
 
+// An in-process server stops when the symbolic link to its data is pointed at another directory.
 func TestServerInTheProcessNoticesAChangedLink(t *testing.T) {
-	for _, restores := range []bool{false, true} {
-		t.Run(fmt.Sprint("restores: ", restores), func(t *testing.T) {
+	for name, callRestore := range map[string]bool{"while idle": false, "during Restore": true} {
+		t.Run(name, func(t *testing.T) {
 			link := filepath.Join(t.TempDir(), "link")
-			must(t, os.Symlink(soundFolder(t), link))
+			must(t, os.Symlink(newValidDataDir(t), link))
 			s, err := server.Start(t.Context(), server.Options{DataDir: link, Storage: file.Relaxed})
 			must(t, err)
-			defer func() { _ = s.Stop() }() // it returns what Err does
+			defer func() { _ = s.Stop() }() // returns the same error as Err, which is checked below
 
-			must(t, errors.Join(os.Remove(link), os.Symlink(soundFolder(t), link)))
-			if restores {
-				if _, err := s.Restore(t.Context(), s.Snapshot()); !strings.Contains(fmt.Sprint(err), lostText) {
-					t.Errorf("Restore: got %v, want %q", err, lostText)
-				}
+			must(t, os.Remove(link))
+			must(t, os.Symlink(newValidDataDir(t), link))
+			if callRestore {
+				_, err := s.Restore(t.Context(), s.Snapshot())
+				wantContains(t, "error of Restore", fmt.Sprint(err), dataDirLostMessage)
 			}
 
 			select {
 			case <-s.Done():
 			case <-time.After(time.Minute):
+				t.Error("the server is still running after a minute")
 			}
-			if err := s.Err(); !strings.Contains(fmt.Sprint(err), lostText) {
-				t.Errorf("the server has ended with %v, want %q", err, lostText)
-			}
+			wantContains(t, "error of the server", fmt.Sprint(s.Err()), dataDirLostMessage)
 		})
 	}
 }

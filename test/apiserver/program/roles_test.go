@@ -4,6 +4,7 @@
 package program_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -16,62 +17,87 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/server"
 )
 
+// In cluster mode, the ClusterRole "admin" has its aggregated rules as soon as the server is ready.
 func TestRolesAtTheStart(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		flags   []string
-		cluster bool
+	tests := map[string]struct {
+		cluster        bool
+		flags          []string
+		wantAggregated bool
 	}{
-		"a plain server has empty roles":        {},
-		"a cluster without the RBAC authorizer": {flags: []string{"authorization-mode=AlwaysAllow"}, cluster: true},
-	} {
+		"a plain server has empty roles": {wantAggregated: false},
+		"a cluster without the RBAC authorizer": {
+			cluster:        true,
+			flags:          []string{"authorization-mode=AlwaysAllow"},
+			wantAggregated: true,
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := serve(t, func(o *server.Options) { o.Cluster, o.Flags = c.cluster, c.flags })
-			admin, err := clientFor(t, s.Config()).RbacV1().ClusterRoles().Get(t.Context(), "admin", metav1.GetOptions{})
+			s := serve(t, func(o *server.Options) { o.Cluster, o.Flags = tc.cluster, tc.flags })
+			roles := clientFor(t, s.Config()).RbacV1().ClusterRoles()
+
+			admin, err := roles.Get(t.Context(), "admin", metav1.GetOptions{})
+
 			must(t, err)
-			if got := strings.Contains(admin.String(), "pods/log"); got != c.cluster {
-				t.Errorf("admin has the rules of view: got %t, want %t", got, c.cluster)
+			// "admin" gets pods/log only by aggregation from "view".
+			if got := strings.Contains(admin.String(), "pods/log"); got != tc.wantAggregated {
+				t.Errorf("admin has the rules of view: got %t, want %t", got, tc.wantAggregated)
 			}
 		})
 	}
 }
 
-// The operator that serves a stored webhook starts only after the cluster.
+// A stored webhook can block role aggregation, because its operator starts only after the cluster.
+// The server must start anyway, and print a warning.
 func TestWebhookForRolesDoesNotPreventTheStart(t *testing.T) {
 	t.Parallel()
-	broken := httptest.NewServer(http.NotFoundHandler())
+	broken := httptest.NewServer(http.NotFoundHandler()) // has no TLS, so every call fails
 	defer broken.Close()
-	dir := t.TempDir()
-	first := start(t, "--data-dir", dir)
 	hook := &admission.ValidatingWebhookConfiguration{
 		ObjectMeta: metav1.ObjectMeta{Name: "roles"},
 		Webhooks: []admission.ValidatingWebhook{{
-			Name: "roles.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admission.SideEffectClassNone),
-			ClientConfig: admission.WebhookClientConfig{URL: new("https://" + broken.Listener.Addr().String())},
+			Name:                    "roles.example.com",
+			AdmissionReviewVersions: []string{"v1"},
+			SideEffects:             new(admission.SideEffectClassNone),
+			ClientConfig: admission.WebhookClientConfig{
+				URL: new("https://" + broken.Listener.Addr().String()),
+			},
 			Rules: []admission.RuleWithOperations{{
 				Operations: []admission.OperationType{admission.Update},
-				Rule:       admission.Rule{APIGroups: []string{"*"}, APIVersions: []string{"*"}, Resources: []string{"clusterroles"}},
+				Rule: admission.Rule{
+					APIGroups:   []string{"*"},
+					APIVersions: []string{"*"},
+					Resources:   []string{"clusterroles"},
+				},
 			}},
 		}},
 	}
-	_, err := first.client(t).AdmissionregistrationV1().ValidatingWebhookConfigurations().Create(t.Context(), hook, metav1.CreateOptions{})
-	must(t, err)
-	first.stop(t)
 
-	again := start(t, "--data-dir", dir, "--cluster")
-	again.stop(t)
-	if got, want := again.stderr.String(), "is missing the rules of"; !strings.Contains(got, want) {
-		t.Errorf("got %q, want a note with %q", got, want)
-	}
+	// Store the webhook with a plain server, which does not aggregate roles.
+	dir := t.TempDir()
+	plain := start(t, "--data-dir", dir)
+	hooks := plain.client(t).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+	_, err := hooks.Create(t.Context(), hook, metav1.CreateOptions{})
+	must(t, err)
+	plain.stop(t)
+
+	cluster := start(t, "--data-dir", dir, "--cluster")
+	cluster.stop(t)
+
+	wantContains(t, "standard error", cluster.stderr.String(), "is missing the rules of")
 }
 
+// controllers.Start runs every controller that Names lists. It refuses the token controller, which
+// needs the server's signing key.
 func TestStartAcceptsAllNamesButNotTokens(t *testing.T) {
 	config := serve(t).Config()
+
 	set, err := controllers.Start(t.Context(), config, controllers.Names()...)
 	must(t, err)
 	defer set.Stop()
 	must(t, set.WaitForSync(t.Context()))
-	if _, err := controllers.Start(t.Context(), config, controllers.ServiceAccountTokens); !strings.Contains(text(err), "signing key") {
-		t.Errorf("got %v, want an error about the signing key", err)
-	}
+
+	_, err = controllers.Start(t.Context(), config, controllers.ServiceAccountTokens)
+	wantContains(t, "error for the token controller", fmt.Sprint(err), "signing key")
 }

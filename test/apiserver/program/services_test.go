@@ -25,62 +25,78 @@ func createService(t *testing.T, s *server.Server, name string) (*core.Service, 
 	return clientFor(t, s.Config()).CoreV1().Services("default").Create(t.Context(), service, metav1.CreateOptions{})
 }
 
-// TestClusterHasRoomForServices fills the range that every data folder has, and goes on in a cluster.
+// A plain server has a /24 for Services, as controller-runtime's envtest does. In cluster mode, the
+// same data directory has room for more, and existing Services keep their addresses.
 func TestClusterHasRoomForServices(t *testing.T) {
 	dir := t.TempDir()
-	stored := func(o *server.Options) { o.DataDir, o.Storage = dir, file.Relaxed }
-	s := serve(t, stored)
-	addresses := map[string]string{}
-	create := func(count int) {
+	withDataDir := func(o *server.Options) { o.DataDir, o.Storage = dir, file.Relaxed }
+	s := serve(t, withDataDir)
+	wantIPs := map[string]string{"kubernetes": "10.0.0.1"} // by the name of the Service
+	createServices := func(count int) {
 		for range count {
-			service, err := createService(t, s, fmt.Sprint("s", len(addresses)))
+			service, err := createService(t, s, fmt.Sprint("s", len(wantIPs)))
 			must(t, err)
-			addresses[service.Name] = service.Spec.ClusterIP
+			wantIPs[service.Name] = service.Spec.ClusterIP
 		}
 	}
-	create(253)
-	if _, err := createService(t, s, "one-too-many"); !strings.Contains(text(err), "range is full") {
-		t.Fatalf("without a cluster: %v, want the range of controller-runtime's envtest to be full", err)
+
+	// A /24 has 254 usable addresses, and the Service "kubernetes" has one of them.
+	createServices(253)
+	_, err := createService(t, s, "one-too-many")
+	if !strings.Contains(fmt.Sprint(err), "range is full") {
+		t.Fatalf("creating one more Service: got %v, want the range to be full", err)
 	}
+
+	// The first restart adds a range, and the second finds it already there.
 	for range 2 {
 		must(t, s.Stop())
-		s = serve(t, stored, withCluster)
-		create(20)
+		s = serve(t, withDataDir, withCluster)
+		createServices(20)
 	}
+
 	list, err := clientFor(t, s.Config()).CoreV1().Services("default").List(t.Context(), metav1.ListOptions{})
 	must(t, err)
-	addresses["kubernetes"] = "10.0.0.1"
-	used := map[string]bool{}
+	distinctIPs := map[string]bool{}
 	for _, service := range list.Items {
-		used[service.Spec.ClusterIP] = true
-		if service.Spec.ClusterIP != addresses[service.Name] {
-			t.Errorf("%s has the address %s, and had %s", service.Name, service.Spec.ClusterIP, addresses[service.Name])
+		distinctIPs[service.Spec.ClusterIP] = true
+		if got, want := service.Spec.ClusterIP, wantIPs[service.Name]; got != want {
+			t.Errorf("address of %s = %s, want %s", service.Name, got, want)
 		}
 	}
-	if len(used) != len(addresses) {
-		t.Errorf("%d Services have %d addresses", len(addresses), len(used))
+	if len(distinctIPs) != len(wantIPs) {
+		t.Errorf("got %d distinct addresses, want %d", len(distinctIPs), len(wantIPs))
 	}
 }
 
-// net/http reads the variables for proxies only once, so the servers have their own processes, and the test's client ignores them.
+// A cluster adds no second range if the user chose a range, or if calls to a mapped Service in the
+// second range would go through an HTTP proxy.
 func TestWhichClustersKeepOneRange(t *testing.T) {
-	for name, c := range map[string]struct {
+	const (
+		customRange   = "--apiserver-flag=service-cluster-ip-range=198.51.100.0/24"
+		mappedService = "--service=default/hooks=1"
+	)
+	tests := map[string]struct {
 		flag, noProxy string
-		want          int
+		wantRanges    int
 	}{
-		"the user's range":             {"--apiserver-flag=service-cluster-ip-range=198.51.100.0/24", "*", 1},
-		"NO_PROXY has the first range": {"--service=default/hooks=1", ".svc,10.0.0.0/24", 1},
-		"NO_PROXY has both":            {"--service=default/hooks=1", ".svc,10.0.0.0/16", 2},
-	} {
+		"the user's range":             {flag: customRange, noProxy: "*", wantRanges: 1},
+		"NO_PROXY has the first range": {flag: mappedService, noProxy: ".svc,10.0.0.0/24", wantRanges: 1},
+		"NO_PROXY has both":            {flag: mappedService, noProxy: ".svc,10.0.0.0/16", wantRanges: 2},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
+			// net/http reads these variables only once, so each server runs in its own process,
+			// and the test's client ignores them.
 			t.Setenv("HTTPS_PROXY", "127.0.0.1:1")
-			t.Setenv("NO_PROXY", c.noProxy)
-			config := start(t, "--storage=memory", "--cluster", c.flag).config(t)
+			t.Setenv("NO_PROXY", tc.noProxy)
+			config := start(t, "--storage=memory", "--cluster", tc.flag).config(t)
 			config.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
+
 			ranges, err := clientFor(t, config).NetworkingV1().ServiceCIDRs().List(t.Context(), metav1.ListOptions{})
+
 			must(t, err)
-			if len(ranges.Items) != c.want {
-				t.Errorf("got %v, want %d ranges", ranges.Items, c.want)
+			if len(ranges.Items) != tc.wantRanges {
+				t.Errorf("got %v, want %d ranges", ranges.Items, tc.wantRanges)
 			}
 		})
 	}
