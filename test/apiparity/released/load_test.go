@@ -24,16 +24,20 @@ import (
 	"testing"
 )
 
+// This file loads the two sides of the API comparison. The current packages come from the compiler's
+// export data. Released packages are type-checked from their source in the git history.
+
+// root is the root directory of the repository.
 const root = "../../.."
 
 // module is a module that programs import.
 type module struct{ dir, path string }
 
 var modules = []module{
-	{".", "github.com/wherry-dev/wherry"},
-	{"test", "github.com/wherry-dev/wherry/test"},
-	{"test/apiserver", "github.com/wherry-dev/wherry/test/apiserver"},
-	{"compat", "sigs.k8s.io/controller-runtime"},
+	{dir: ".", path: "github.com/wherry-dev/wherry"},
+	{dir: "test", path: "github.com/wherry-dev/wherry/test"},
+	{dir: "test/apiserver", path: "github.com/wherry-dev/wherry/test/apiserver"},
+	{dir: "compat", path: "sigs.k8s.io/controller-runtime"},
 }
 
 func must(t *testing.T, err error) {
@@ -56,79 +60,98 @@ func filesOf(t *testing.T, commit string) fs.FS {
 	return files
 }
 
-// compiledPackages returns an importer for the packages of a module in the checkout, and for their dependencies.
+// compiledPackages returns an importer for the current packages of m and their dependencies.
 func compiledPackages(t *testing.T, m module) types.Importer {
-	cmd := exec.CommandContext(t.Context(), "go", "-C", path.Join(root, m.dir), "list", "-export", "-deps", "-f={{.ImportPath}} {{.Export}}", "./...")
+	cmd := exec.CommandContext(t.Context(), "go", "-C", path.Join(root, m.dir),
+		"list", "-export", "-deps", "-f={{.ImportPath}} {{.Export}}", "./...")
 	cmd.Stderr = t.Output()
 	list, err := cmd.Output()
 	must(t, err)
-	files := map[string]string{}
+
+	exportFiles := map[string]string{}
 	for line := range strings.Lines(string(list)) {
-		pkg, file, _ := strings.Cut(strings.TrimSpace(line), " ")
-		files[pkg] = file
+		importPath, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		exportFiles[importPath] = file
 	}
-	return importer.ForCompiler(token.NewFileSet(), "gc", func(pkg string) (io.ReadCloser, error) {
-		if files[pkg] == "" {
+
+	return importer.ForCompiler(token.NewFileSet(), "gc", func(importPath string) (io.ReadCloser, error) {
+		if exportFiles[importPath] == "" {
 			return nil, errors.New("the package was removed")
 		}
-		return os.Open(files[pkg])
+		return os.Open(exportFiles[importPath])
 	})
 }
 
-// releasedPackages returns the packages of a module that export something in a release, by their folders.
-func releasedPackages(t *testing.T, files fs.FS, m module, compiled types.Importer) map[string]*types.Package {
-	from := &sourceImporter{files: files, others: compiled, positions: token.NewFileSet(), loaded: map[string]*types.Package{}}
-	mod, err := fs.ReadFile(files, "go.mod")
+// releasedPackages returns the public packages that m has in a release, keyed by directory.
+func releasedPackages(t *testing.T, release fs.FS, m module, dependencies types.Importer) map[string]*types.Package {
+	goMod, err := fs.ReadFile(release, "go.mod")
 	must(t, err)
-	from.modulePath = regexp.MustCompile(`(?m)^module (\S+)`).FindSubmatch(mod)[1]
+	source := &sourceImporter{
+		files:        release,
+		dependencies: dependencies,
+		positions:    token.NewFileSet(),
+		loaded:       map[string]*types.Package{},
+		modulePath:   regexp.MustCompile(`(?m)^module (\S+)`).FindSubmatch(goMod)[1],
+	}
+	moduleFiles, err := fs.Sub(release, m.dir)
+	must(t, err)
 
-	found := map[string]*types.Package{}
-	inModule, err := fs.Sub(files, m.dir)
-	must(t, err)
-	must(t, fs.WalkDir(inModule, ".", func(dir string, d fs.DirEntry, err error) error {
-		if err != nil || !d.IsDir() {
+	packages := map[string]*types.Package{}
+	must(t, fs.WalkDir(moduleFiles, ".", func(dir string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
 			return err
 		}
-		_, err = fs.Stat(inModule, path.Join(dir, "go.mod"))
-		if err == nil && dir != "." || slices.Contains([]string{"internal", "testdata", "examples"}, d.Name()) {
+		_, statErr := fs.Stat(moduleFiles, path.Join(dir, "go.mod"))
+		isNestedModule := statErr == nil && dir != "."
+		isPrivate := slices.Contains([]string{"internal", "testdata", "examples"}, entry.Name())
+		if isNestedModule || isPrivate {
 			return fs.SkipDir
 		}
-		pkg, err := from.Import(path.Join(m.path, dir))
-		if err == nil && pkg.Name() != "main" && slices.ContainsFunc(pkg.Scope().Names(), token.IsExported) {
-			found[path.Join(m.dir, dir)] = pkg
+
+		pkg, err := source.Import(path.Join(m.path, dir))
+		if err != nil {
+			return err
 		}
-		return err
+		if pkg.Name() != "main" && slices.ContainsFunc(pkg.Scope().Names(), token.IsExported) {
+			packages[path.Join(m.dir, dir)] = pkg
+		}
+		return nil
 	}))
-	return found
+	return packages
 }
 
-// sourceImporter reads the declarations of a release. It takes the dependencies from the checkout: building the release with its
-// own would compile another version of Kubernetes.
+// A sourceImporter type-checks the declarations of a release. It uses today's dependencies, because
+// the release's own would mean compiling another version of Kubernetes.
 type sourceImporter struct {
-	files     fs.FS
-	others    types.Importer
-	positions *token.FileSet
-	loaded    map[string]*types.Package
-	// modulePath is that of the release. It is read as today's, in case Wherry has moved since.
+	files        fs.FS
+	dependencies types.Importer
+	positions    *token.FileSet
+	loaded       map[string]*types.Package // by import path
+	// modulePath is the release's module path. It is replaced with today's, in case they differ.
 	modulePath []byte
 }
 
-func (s *sourceImporter) Import(pkg string) (*types.Package, error) {
-	i := slices.IndexFunc(modules, func(m module) bool { return strings.HasPrefix(pkg+"/", m.path+"/") })
+// Import implements types.Importer.
+func (s *sourceImporter) Import(importPath string) (*types.Package, error) {
+	i := slices.IndexFunc(modules, func(m module) bool { return strings.HasPrefix(importPath+"/", m.path+"/") })
 	if i < 0 {
-		return s.others.Import(pkg)
+		return s.dependencies.Import(importPath)
 	}
-	if s.loaded[pkg] == nil {
-		parsed, err := s.parse(path.Join(modules[i].dir, strings.TrimPrefix(pkg, modules[i].path)))
-		if err != nil {
-			return nil, err
-		}
-		// The checkout may lack a dependency of the release. An exported name that needs it gets an invalid type, which
-		// counts as a change.
-		config := types.Config{Importer: s, IgnoreFuncBodies: true, Error: func(error) {}}
-		s.loaded[pkg], _ = config.Check(pkg, s.positions, parsed, nil)
+	if pkg := s.loaded[importPath]; pkg != nil {
+		return pkg, nil
 	}
-	return s.loaded[pkg], nil
+
+	dir := path.Join(modules[i].dir, strings.TrimPrefix(importPath, modules[i].path))
+	parsed, err := s.parse(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	// Ignore type errors, because a dependency of the release may be gone. An exported name that
+	// needs it gets an invalid type, which counts as a change.
+	config := types.Config{Importer: s, IgnoreFuncBodies: true, Error: func(error) {}}
+	s.loaded[importPath], _ = config.Check(importPath, s.positions, parsed, nil)
+	return s.loaded[importPath], nil
 }
 
 // parse returns the files of a folder that go build would use on this machine.
@@ -137,18 +160,21 @@ func (s *sourceImporter) parse(dir string) ([]*ast.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	machine := build.Default
-	machine.JoinPath = path.Join
-	machine.OpenFile = func(name string) (io.ReadCloser, error) { return s.files.Open(name) }
+
+	buildContext := build.Default
+	buildContext.JoinPath = path.Join
+	buildContext.OpenFile = func(name string) (io.ReadCloser, error) { return s.files.Open(name) }
+
 	var parsed []*ast.File
 	for _, name := range names {
-		used, err := machine.MatchFile(dir, path.Base(name))
+		used, err := buildContext.MatchFile(dir, path.Base(name))
 		if err != nil {
 			return nil, err
 		}
 		if !used || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
+
 		text, err := fs.ReadFile(s.files, name)
 		if err != nil {
 			return nil, err

@@ -4,6 +4,7 @@
 package released
 
 import (
+	"go/types"
 	"io/fs"
 	"os"
 	"path"
@@ -21,13 +22,16 @@ var releases = []string{
 	"8468546", "d26eb40", "7b5d2b0", "6c3b400", "a612bb0", "cd2099e", "fb20fb3", "0573184",
 }
 
-// contradictions are the changes from one release that cannot be undone without breaking another, with the reasons.
+// contradictions are the accepted incompatible changes. In each, two releases disagree, so restoring
+// the API of one would break the other. A key has the form "commit: directory: apidiff's message",
+// and its value is the reason.
 var contradictions = map[string]string{
 	"b45d54b: controller/priorityqueue: Causal[T comparable].Next: removed": withoutNext,
 	"b45d54b: controller/priorityqueue: Causal[T].Next: removed":            withoutNext,
 
-	"b45d54b: controller/priorityqueue: Causal[T].Next, method set of Traced: removed":                                                      ownNext,
-	"b45d54b: controller/priorityqueue: (*Traced[T]).Next: changed from func(Taken[T]) (Taken[T], bool) to func(Taken[T]) (Taken[T], bool)": ownNext,
+	"b45d54b: controller/priorityqueue: Causal[T].Next, method set of Traced: removed": ownNext,
+	"b45d54b: controller/priorityqueue: (*Traced[T]).Next: " +
+		"changed from func(Taken[T]) (Taken[T], bool) to func(Taken[T]) (Taken[T], bool)": ownNext,
 
 	"b45d54b: controller/priorityqueue: Traced: old is comparable, new is not": "Describe of bcd7b1e is a function",
 	"bcd7b1e: client: Options: old is comparable, new is not":                  "Gates of b45d54b is a slice",
@@ -43,46 +47,59 @@ const (
 	twoValues   = "the constant has the value of bcd7b1e, and both values are accepted as names"
 )
 
-// TestExportedNames fails for each change after which a program that was written for a release may not compile.
+// TestExportedNames fails for each change that may keep a program for an earlier release from
+// compiling, unless the change is listed in contradictions.
 func TestExportedNames(t *testing.T) {
-	var found []string
+	var changes []string
 	for _, m := range modules {
-		compiled := compiledPackages(t, m)
+		current := compiledPackages(t, m)
 		for _, commit := range releases {
-			old := releasedPackages(t, filesOf(t, commit), m, compiled)
-			if len(old) == 0 {
-				t.Errorf("%s has no packages in %s", commit, m.dir)
-			}
-			for dir, before := range old {
-				now, err := compiled.Import(before.Path())
-				if err != nil {
-					t.Errorf("%s: %s: %v", commit, dir, err)
-					continue
-				}
-				for _, change := range apidiff.Changes(before, now).Changes {
-					// make release sets this constant in the tagged tree.
-					stamped := dir == "test/envtest/program" && strings.HasPrefix(change.Message, "Version: value changed")
-					if !change.Compatible && !stamped {
-						found = append(found, commit+": "+dir+": "+change.Message)
-					}
-				}
-			}
+			changes = append(changes, incompatibleChanges(t, m, commit, current)...)
 		}
 	}
-	slices.Sort(found)
-	for _, change := range found {
+	slices.Sort(changes)
+
+	for _, change := range changes {
 		if contradictions[change] == "" {
-			t.Error(change)
+			t.Errorf("incompatible change since %s", change)
 		}
 	}
 	if t.Failed() {
 		t.Log("keep what was released and mark it as deprecated: see docs/compatibility.md")
 	}
+
 	for change := range contradictions {
-		if !slices.Contains(found, change) {
-			t.Errorf("this contradiction does not exist: %s", change)
+		if !slices.Contains(changes, change) {
+			t.Errorf("contradictions lists a change that does not exist: %s", change)
 		}
 	}
+}
+
+// incompatibleChanges compares a module at a released commit with its current packages. Each result
+// has the form "commit: directory: apidiff's message".
+func incompatibleChanges(t *testing.T, m module, commit string, current types.Importer) []string {
+	released := releasedPackages(t, filesOf(t, commit), m, current)
+	if len(released) == 0 {
+		t.Errorf("%s has no packages in %s", commit, m.dir)
+	}
+
+	var changes []string
+	for dir, oldPackage := range released {
+		newPackage, err := current.Import(oldPackage.Path())
+		if err != nil {
+			t.Errorf("%s: %s: %v", commit, dir, err)
+			continue
+		}
+		for _, change := range apidiff.Changes(oldPackage, newPackage).Changes {
+			if dir == "test/envtest/program" && strings.HasPrefix(change.Message, "Version: value changed") {
+				continue // make release sets this constant in the tagged tree
+			}
+			if !change.Compatible {
+				changes = append(changes, commit+": "+dir+": "+change.Message)
+			}
+		}
+	}
+	return changes
 }
 
 // documentedTarget matches the targets that make help lists.
@@ -102,19 +119,23 @@ func readMakefile(t *testing.T, name string) []byte {
 	return text
 }
 
+// Every make target that a release documented still exists, because users' scripts may call it.
 func TestMakeTargets(t *testing.T) {
 	for _, name := range []string{"Makefile", "examples/operator/Makefile"} {
-		now := readMakefile(t, name)
+		current := readMakefile(t, name)
 		for _, commit := range releases {
-			before, err := fs.ReadFile(filesOf(t, commit), name)
+			released, err := fs.ReadFile(filesOf(t, commit), name)
 			must(t, err)
-			targets := documentedTarget.FindAllStringSubmatch(string(before), -1)
-			if len(targets) == 0 {
+			matches := documentedTarget.FindAllStringSubmatch(string(released), -1)
+			if len(matches) == 0 {
 				t.Errorf("%s: %s has no targets", commit, name)
 			}
-			for _, target := range targets {
-				if !regexp.MustCompile(`(?m)^` + target[1] + `:`).Match(now) {
-					t.Errorf("%s: %s: the target %s was removed", commit, name, target[1])
+
+			for _, match := range matches {
+				target := match[1]
+				rule := regexp.MustCompile(`(?m)^` + target + `:`)
+				if !rule.Match(current) {
+					t.Errorf("%s: %s: the target %s was removed", commit, name, target)
 				}
 			}
 		}
