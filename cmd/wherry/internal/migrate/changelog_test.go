@@ -5,63 +5,81 @@ package migrate
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
+// After an upgrade, whereToRead points to the oldest section of the changelog that is new to the
+// project. It recognizes the previous version by the number or the commit in a heading.
 func TestWhereToRead(t *testing.T) {
-	publishWherry(t)
-	clone := workingTree(t, "clone", "2026-02-15")
-	head, err := tool.Run(t.Context(), clone.Checkout, "git", "rev-parse", "--short", "HEAD")
-	must(t, err)
-	text := "# Changelog\n## Unreleased\n## 0.2.0\n### Added\n## Second update (" + head + ")\n## First update (abcdef1)\n## 0.1.0 (1234567)\n"
-	changelog := filepath.Join(write(t, t.TempDir(), files{"CHANGELOG.md": text}), "CHANGELOG.md")
-	for _, c := range []struct {
+	setUpProxyWithWherry(t)
+	clone := newGitClone(t, "clone", beforeLatestRelease)
+	cloneCommit := runGit(t, clone.Checkout, "rev-parse --short HEAD")
+	changelog := writeChangelog(t, `# Changelog
+## Unreleased
+## 0.2.0
+### Added
+## Second update (`+cloneCommit+`)
+## First update (abcdef1)
+## 0.1.0 (1234567)
+`)
+	v1, v2 := firstRelease, latestRelease // v0.1.0 and v0.2.0
+	firstUpdate := origin.Origin{Version: "v0.0.0-20200101000000-abcdef123456"}
+
+	tests := map[string]struct {
 		from, to origin.Origin
 		want     string
 	}{
-		{latestRelease, headOfMain, `Start reading at "Unreleased" on line 2.`},
-		{firstRelease, latestRelease, `Start reading at "First update (abcdef1)" on line 6.`},
-		{clone, latestRelease, `Start reading at "0.2.0" on line 3.`},
-		{origin.Origin{Version: "v0.0.0-20200101000000-abcdef123456"}, latestRelease, `Start reading at "Second update`},
-		{clone, clone, "Read it from the top"},
-		{origin.Origin{}, latestRelease, "Read it from the top"},
-		{latestRelease, latestRelease, ""},
-	} {
-		if got := whereToRead(t.Context(), changelog, c.from, c.to); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
-			t.Errorf("from %s to %s: got %q, want %q", c.from, c.to, got, c.want)
-		}
+		"to main":        {from: v2, to: headOfMain, want: `Start reading at "Unreleased" on line 2.`},
+		"from a release": {from: v1, to: v2, want: `Start reading at "First update (abcdef1)" on line 6.`},
+		"from a clone":   {from: clone, to: v2, want: `Start reading at "0.2.0" on line 3.`},
+		"from a commit":  {from: firstUpdate, to: v2, want: `Start reading at "Second update`},
+		"from unknown":   {from: origin.Origin{}, to: v2, want: "Read it from the top"},
+		"same clone":     {from: clone, to: clone, want: "Read it from the top"}, // it may have been pulled
+		"same release":   {from: v2, to: v2, want: ""},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			got := whereToRead(t.Context(), changelog, tc.from, tc.to)
+			wantPrefix(t, got, tc.want)
+		})
 	}
 }
 
+// If a heading has both a number and a commit, either one identifies its section.
 func TestWhereToReadInNumberedSections(t *testing.T) {
-	publishWherry(t)
-	clone := workingTree(t, "clone", "2026-02-15")
-	head, err := tool.Run(t.Context(), clone.Checkout, "git", "rev-parse", "--short", "HEAD")
-	must(t, err)
-	// The top section has no commit, and no tag yet. The second has a tag, and the commit of the third is in the clone only.
-	text := "# Changelog\n## 0.3.0\n## 0.2.0 (bbbbbbb)\n## 0.1.2 (" + head + ")\n## 0.1.1 (aaaaaaa)\n## 0.1.0 (1234567)\n"
-	changelog := filepath.Join(write(t, t.TempDir(), files{"CHANGELOG.md": text}), "CHANGELOG.md")
-	for from, want := range map[origin.Origin]string{
-		firstRelease:  "0.1.1 (aaaaaaa)",
-		earlyCommit:   "0.1.2 (" + head + ")",
-		clone:         "0.2.0 (bbbbbbb)",
-		latestRelease: "0.3.0",
-		headOfMain:    "0.3.0",
-	} {
-		contains(t, whereToRead(t.Context(), changelog, from, origin.Origin{Checkout: "/newer"}), `Start reading at "`+want+`"`)
+	setUpProxyWithWherry(t)
+	clone := newGitClone(t, "clone", beforeLatestRelease)
+	cloneCommit := runGit(t, clone.Checkout, "rev-parse --short HEAD")
+	changelog := writeChangelog(t, `# Changelog
+## 0.3.0
+## 0.2.0 (bbbbbbb)
+## 0.1.2 (`+cloneCommit+`)
+## 0.1.1 (aaaaaaa)
+## 0.1.0 (1234567)
+`)
+
+	tests := map[string]struct {
+		from        origin.Origin
+		wantHeading string
+	}{
+		"from v0.1.0":    {from: firstRelease, wantHeading: "0.1.1 (aaaaaaa)"},
+		"from aaaaaaa":   {from: earlyCommit, wantHeading: "0.1.2 (" + cloneCommit + ")"},
+		"from the clone": {from: clone, wantHeading: "0.2.0 (bbbbbbb)"},
+		"from v0.2.0":    {from: latestRelease, wantHeading: "0.3.0"},
+		"from bbbbbbb":   {from: headOfMain, wantHeading: "0.3.0"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			got := whereToRead(t.Context(), changelog, tc.from, origin.Origin{Checkout: "/newer"})
+			wantContains(t, got, `Start reading at "`+tc.wantHeading+`"`)
+		})
 	}
 }
 
-func TestMigrateNamesTheControllersOfEnvtest(t *testing.T) {
-	for text, want := range map[string]bool{`import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`: true, "": false} {
-		in, err := inspect(write(t, t.TempDir(), files{"x_test.go": "package x\n" + text}), false)
-		must(t, err)
-		if got := strings.Contains(in.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all"); got != want {
-			t.Errorf("with %q: %q", text, in.envtestAdvice())
-		}
-	}
+func writeChangelog(t *testing.T, text string) (path string) {
+	t.Helper()
+	dir := writeFiles(t, t.TempDir(), files{"CHANGELOG.md": text})
+	return filepath.Join(dir, "CHANGELOG.md")
 }

@@ -16,116 +16,162 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// TestAdviceBuildsTheImage follows the advice of a migration, and replays the Dockerfile where there is no checkout.
+// A container build cannot see a local checkout of Wherry, so a migration lists the edits that make
+// it use a vendor directory. Those edits must be both necessary and sufficient.
 func TestAdviceBuildsTheImage(t *testing.T) {
-	publish(t)
-	const modulesFirst = "FROM golang:1.26\nCOPY go.mod go.mod\nCOPY go.sum go.sum\nRUN go mod download\n"
-	for name, container := range map[string]files{
+	setUpProxy(t)
+	const downloadModules = "FROM golang:1.26\nCOPY go.mod go.mod\nCOPY go.sum go.sum\nRUN go mod download\n"
+	tests := map[string]imageBuild{
 		"all but Go is ignored": {
-			"Dockerfile": modulesFirst + "COPY . .\nRUN go build -o manager main.go\n", ".dockerignore": "**\n!**/*.go\n**/*_test.go\n!go.mod\n!go.sum\n",
+			dockerfile:   downloadModules + "COPY . .\nRUN go build -o manager main.go\n",
+			dockerignore: "**\n!**/*.go\n**/*_test.go\n!go.mod\n!go.sum\n",
 		},
-		"files are copied by name": {"Dockerfile": modulesFirst + "COPY main.go main.go\nRUN go build -mod=readonly -o manager main.go\n", ".dockerignore": "bin/\n"},
-	} {
+		"files are copied by name": {
+			dockerfile:   downloadModules + "COPY main.go main.go\nRUN go build -mod=readonly -o manager main.go\n",
+			dockerignore: "bin/\n",
+		},
+	}
+	for name, original := range tests {
 		t.Run(name, func(t *testing.T) {
-			dir, to := operator(t, write(t, t.TempDir(), container)), checkout(t, t.TempDir())
-			write(t, to.Checkout, files{"page.go": "package x\nimport _ \"embed\"\n//go:embed page.html\nvar page string", "page.html": "<p>"})
-			said := run(t, to, dir)
-			contains(t, said, "Run `go mod vendor`")
-			goIn(t, dir, "mod vendor")
-			advised := follow(read(t, dir), said)
-			if said := run(t, to, write(t, dir, advised)); strings.Contains(said, "To do") {
-				t.Errorf("advice is left:\n%s", said)
-			}
-			must(t, os.RemoveAll(to.Checkout))
+			dir := newOperator(t, t.TempDir())
+			writeFiles(t, dir, original.files())
+			wherry := newCheckout(t, t.TempDir())
+			// The build needs more of vendor than its Go files.
+			writeFiles(t, wherry.Checkout, files{
+				"page.go":   "package x\nimport _ \"embed\"\n//go:embed page.html\nvar page string",
+				"page.html": "<p>",
+			})
+
+			// Follow the advice. A second migration then has none left.
+			advice := mustMigrate(t, wherry, dir)
+			wantContains(t, advice, "Run `go mod vendor`")
+			runGo(t, dir, "mod vendor")
+			edited := original.withAdvisedEdits(advice)
+			writeFiles(t, dir, edited.files())
+			project := readFiles(t, dir)
+			wantNotContains(t, mustMigrate(t, wherry, dir), "To do")
+
+			// Build without the checkout, the proxy and the module cache.
+			must(t, os.RemoveAll(wherry.Checkout))
 			t.Setenv("GOPROXY", "off")
 			t.Setenv("GOMODCACHE", t.TempDir())
-			if replay(t, container["Dockerfile"], visible(advised, container[".dockerignore"])) == nil {
-				t.Error("the image builds without the edits")
+			if err := original.simulate(t, project); err == nil {
+				t.Error("the image builds without the edits, want it to fail")
 			}
-			must(t, replay(t, advised["Dockerfile"], visible(advised, advised[".dockerignore"])))
+			must(t, edited.simulate(t, project))
 		})
 	}
 }
 
-// follow makes the edits that a migration has listed.
-func follow(project files, said string) files {
-	lines := strings.Split(project["Dockerfile"], "\n")
-	for _, edit := range regexp.MustCompile("- Dockerfile:(\\d+): (add|remove) `(.*?)`").FindAllStringSubmatch(said, -1) {
-		n, _ := strconv.Atoi(edit[1]) // only digits
-		if edit[2] == "add" {
-			lines[n-1] = edit[3] + "\n" + lines[n-1]
-		} else {
-			lines[n-1] = strings.TrimSuffix(strings.Replace(lines[n-1], edit[3], "", 1), "RUN ")
-		}
+// A vendored project is told to edit only what keeps its image build from using vendor.
+func TestEditsForAnImage(t *testing.T) {
+	t.Setenv("KUBEBUILDER_ASSETS", "")
+	const copyAll = "COPY . .\nRUN go build"
+	includeVendor := []string{".dockerignore: add"}
+	tests := map[string]struct {
+		dockerfile, ignore string
+		want               []string // the start of each finding
+	}{
+		"COPY with a flag":  {dockerfile: "COPY --chown=1:1 ./ /src\nRUN go build"},
+		"COPY in JSON form": {dockerfile: "COPY [\"vendor/\", \"vendor/\"]\nRUN make"},
+		"bind mount":        {dockerfile: "RUN --mount=type=bind,target=. go build"},
+		"one COPY for two builds, above a continued line": {
+			dockerfile: "COPY ./cmd cmd\nRUN true && \\\r\n  go build\nRUN go build",
+			want:       []string{"Dockerfile:2: add `COPY vendor/"},
+		},
+		"download into a cache mount": {
+			dockerfile: "RUN --mount=type=cache,target=/go go mod download -x\n" + copyAll,
+			want:       []string{"Dockerfile:1: remove `go mod download`"},
+		},
+		"other files ignored":   {dockerfile: copyAll, ignore: "bin/\n# vendor\n*.md\n"},
+		"vendor ignored":        {dockerfile: copyAll, ignore: "/vendor/\n", want: includeVendor},
+		"vendor included again": {dockerfile: copyAll, ignore: "*\n!vendor/**\n"},
+		"vendor partly ignored": {dockerfile: copyAll, ignore: "*\n!vendor\n**/*.md\n", want: includeVendor},
 	}
-	project["Dockerfile"] = strings.Join(lines, "\n")
-	if edit := regexp.MustCompile("- .dockerignore: add `(.*?)` as the last line").FindStringSubmatch(said); edit != nil {
-		project[".dockerignore"] += edit[1] + "\n"
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			project := files{"Dockerfile": tc.dockerfile, ".dockerignore": tc.ignore, "vendor/modules.txt": ""}
+
+			got := inspectFiles(t, project, forCheckout).findings
+
+			if !slices.EqualFunc(got, tc.want, strings.HasPrefix) {
+				t.Errorf("findings = %q, want them to begin with %q", got, tc.want)
+			}
+		})
 	}
-	return project
 }
 
-// visible returns the files that Docker sends to a build. The last pattern that matches a file or one of its folders decides.
-func visible(project files, ignore string) files {
-	toRegexp := strings.NewReplacer("**/", "(.*/)?", "**", ".*", "*", "[^/]*", ".", `\.`)
-	sent := maps.Clone(project)
-	for line := range strings.FieldsSeq(ignore) {
-		pattern, included := strings.CutPrefix(line, "!")
-		matches := regexp.MustCompile("^" + toRegexp.Replace(path.Clean(pattern)) + "(/|$)").MatchString
+// An imageBuild imitates as much of "docker build" as these tests need.
+type imageBuild struct{ dockerfile, dockerignore string }
+
+func (b imageBuild) files() files {
+	return files{"Dockerfile": b.dockerfile, ".dockerignore": b.dockerignore}
+}
+
+// withAdvisedEdits applies the edits that are listed in the output of a migration.
+func (b imageBuild) withAdvisedEdits(advice string) imageBuild {
+	dockerfileEdit := regexp.MustCompile("- Dockerfile:(\\d+): (add|remove) `(.*?)`")
+	lines := strings.Split(b.dockerfile, "\n")
+	for _, match := range dockerfileEdit.FindAllStringSubmatch(advice, -1) {
+		lineNumber, _ := strconv.Atoi(match[1]) // the pattern allows only digits
+		i, verb, text := lineNumber-1, match[2], match[3]
+		if verb == "add" {
+			lines[i] = text + "\n" + lines[i]
+		} else {
+			rest := strings.Replace(lines[i], text, "", 1)
+			lines[i] = strings.TrimSuffix(rest, "RUN ") // drops a RUN that is now empty
+		}
+	}
+	b.dockerfile = strings.Join(lines, "\n")
+
+	ignoreEdit := regexp.MustCompile("- .dockerignore: add `(.*?)` as the last line")
+	if match := ignoreEdit.FindStringSubmatch(advice); match != nil {
+		b.dockerignore += match[1] + "\n"
+	}
+	return b
+}
+
+// buildContext returns the files that .dockerignore lets through. The last pattern that matches a
+// file, or one of its directories, decides.
+func (b imageBuild) buildContext(project files) files {
+	globToRegexp := strings.NewReplacer("**/", "(.*/)?", "**", ".*", "*", "[^/]*", ".", `\.`)
+	included := maps.Clone(project)
+	for line := range strings.FieldsSeq(b.dockerignore) {
+		glob, isException := strings.CutPrefix(line, "!")
+		pattern := regexp.MustCompile("^" + globToRegexp.Replace(path.Clean(glob)) + "(/|$)")
 		for name, text := range project {
-			if matches(name) && included {
-				sent[name] = text
-			} else if matches(name) {
-				delete(sent, name)
+			if !pattern.MatchString(name) {
+				continue
+			}
+			if isException {
+				included[name] = text
+			} else {
+				delete(included, name)
 			}
 		}
 	}
-	return sent
+	return included
 }
 
-// replay carries out COPY and RUN in an empty folder. Each COPY must keep the name of its source.
-func replay(t *testing.T, dockerfile string, sent files) error {
+// simulate executes COPY and RUN in an empty directory, and returns an error unless they produce
+// the file "manager". COPY ignores its destination, and keeps the names of the files.
+func (b imageBuild) simulate(t *testing.T, project files) error {
 	dir := t.TempDir()
-	for line := range strings.Lines(dockerfile) {
-		switch verb, rest, _ := strings.Cut(line, " "); verb {
+	for line := range strings.Lines(b.dockerfile) {
+		switch instruction, args, _ := strings.Cut(line, " "); instruction {
 		case "COPY":
-			source := path.Clean(strings.Fields(rest)[0])
-			for name, text := range sent {
+			source := path.Clean(strings.Fields(args)[0])
+			for name, text := range b.buildContext(project) {
 				if source == "." || strings.HasPrefix(name+"/", source+"/") {
-					write(t, dir, files{name: text})
+					writeFiles(t, dir, files{name: text})
 				}
 			}
 		case "RUN":
-			if _, err := tool.Run(t.Context(), dir, "sh", "-c", rest); err != nil {
+			if _, err := tool.Run(t.Context(), dir, "sh", "-c", args); err != nil {
 				return err
 			}
 		}
 	}
 	_, err := os.Stat(path.Join(dir, "manager"))
 	return err
-}
-
-func TestEditsForAnImage(t *testing.T) {
-	t.Setenv("KUBEBUILDER_ASSETS", "")
-	const whole = "COPY . .\nRUN go build"
-	for _, c := range []struct {
-		dockerfile, ignore string
-		want               []string
-	}{
-		{"COPY --chown=1:1 ./ /src\nRUN go build", "", nil},
-		{"COPY [\"vendor/\", \"vendor/\"]\nRUN make", "", nil},
-		{"RUN --mount=type=bind,target=. go build", "", nil},
-		{"COPY ./cmd cmd\nRUN true && \\\r\n  go build\nRUN go build", "", []string{"Dockerfile:2: add `COPY vendor/"}},
-		{"RUN --mount=type=cache,target=/go go mod download -x\n" + whole, "", []string{"Dockerfile:1: remove `go mod download`"}},
-		{whole, "bin/\n# vendor\n*.md\n", nil},
-		{whole, "/vendor/\n", []string{".dockerignore: add"}},
-		{whole, "*\n!vendor/**\n", nil},
-		{whole, "*\n!vendor\n**/*.md\n", []string{".dockerignore: add"}},
-	} {
-		in, err := inspect(write(t, t.TempDir(), files{"Dockerfile": c.dockerfile, ".dockerignore": c.ignore, "vendor/modules.txt": ""}), true)
-		must(t, err)
-		if !slices.EqualFunc(in.findings, c.want, strings.HasPrefix) {
-			t.Errorf("%q: got %q", c, in.findings)
-		}
-	}
 }

@@ -4,81 +4,220 @@
 package migrate
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
 
+// inspect searches a project for lines that the user has to change after a migration. Most of its
+// findings begin with "file:line".
+
+// The values of inspect's second argument: whether Wherry comes from a local checkout.
+const forCheckout, forRelease = true, false
+
+const importsEnvtest = `package x; import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`
+
+func inspectFiles(t *testing.T, project files, fromCheckout bool) *inspection {
+	t.Helper()
+	result, err := inspect(writeFiles(t, t.TempDir(), project), fromCheckout)
+	must(t, err)
+	return result
+}
+
+// Each outdated line is reported once. The last two statements of main.go need no change.
+func TestInspect(t *testing.T) {
+	t.Setenv("KUBEBUILDER_ASSETS", "/somewhere")
+	project := files{
+		"Makefile": "test:\n" +
+			"\tKUBEBUILDER_ASSETS=x go test ./...\n" +
+			"ENVTEST_VERSION ?= $(shell go list -m sigs.k8s.io/controller-runtime)\n",
+		"Dockerfile": "FROM golang\n# go build\nRUN go mod download\n",
+		"main.go": `package main
+import (
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllertest"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+	logf "sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/conversion"
+)
+func main() {
+	logf.Log = logf.Log.WithName("x")
+	envtest.DefaultKubeAPIServerFlags = nil
+	_ = ctrl.Options{LeaderElectionResourceLockInterface: nil}
+	env.BinaryAssetsDirectory = "bin"
+	ctrl.NewWebhookManagedBy(mgr).For(&v1.Memo{}).
+		WithValidator(v).
+		WithCustomPath("/x")
+	conversion.NewWebhookHandler(scheme)
+	_ = controllertest.FakeInformer{Synced: true}
+	ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}).WithValidator(v)
+	time.Local = nil
+}`,
+	}
+
+	result := inspectFiles(t, project, forCheckout)
+
+	want := []string{
+		"KUBEBUILDER_ASSETS is set",
+		"Dockerfile:3: the container",
+		"Dockerfile:3: remove",
+		"Makefile:3: the controller-runtime version",
+		"Makefile:2: KUBEBUILDER_ASSETS",
+		"main.go:10: assigning to log.Log",
+		"main.go:11: assigning to envtest.Default",
+		"main.go:12: wrap a client-go lock",
+		"main.go:13: BinaryAssetsDirectory",
+		"main.go:14: use ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})",
+		"main.go:15: use WithCustomValidator",
+		"main.go:16: use WithDefaulterCustomPath",
+		"main.go:17: pass mgr.GetConverterRegistry()",
+		"main.go:18: use controllertest.NewFakeInformer",
+	}
+	if got := slices.Concat(result.findings, result.edits); !slices.EqualFunc(got, want, strings.HasPrefix) {
+		t.Errorf("findings and edits = %q, want them to begin with %q", got, want)
+	}
+}
+
+// inspect reports test and build setup that a migration affects, but not lines that only look like it.
 func TestFindingsAroundTheCode(t *testing.T) {
 	t.Setenv("KUBEBUILDER_ASSETS", "")
 	const suite = "package x; import \"sigs.k8s.io/controller-runtime/pkg/envtest\"\n"
-	for _, c := range []struct{ file, text, want string }{
-		{"Makefile", `eval "$$(setup-envtest use -p env)"`, "Makefile:1: KUBEBUILDER_ASSETS"},
-		{"test.sh", `eval "$($ENVTEST use 1.34 --print=env)"`, "test.sh:1: KUBEBUILDER_ASSETS"},
-		{"test.sh", `mkdir -p env`, ""},
-		{"x.go", `package x; var _ = os.Setenv("KUBEBUILDER_ASSETS", dir)`, "x.go:1: KUBEBUILDER_ASSETS"},
-		{"x.go", suite + `var _ = os.Getenv("KUBEBUILDER_ASSETS")`, ""},
-		{"x.go", suite + `var _ = envtest.Environment{DownloadBinaryAssets: true}`, "x.go:2: DownloadBinaryAssets"},
-		{"tools.mk", `V = $(shell sed -n 's/.*\/controller-runtime //p' go.mod)`, "tools.mk:1: the controller-runtime version"},
-		{"Makefile", `V = $(shell $(GO) list -m sigs.k8s.io/controller-runtime)`, "Makefile:1: the controller-runtime version"},
-		{"Makefile", `V = $(call gomodver,sigs.k8s.io/controller-runtime)`, "Makefile:1: the controller-runtime version"},
-		{"Makefile", `V = $(shell go list -m -f '{{with .Replace}}{{.Version}}{{end}}' sigs.k8s.io/controller-runtime)`,
-			"Makefile:1: the controller-runtime version"},
-		{"Makefile", `V = $(shell go list -m -f '{{ .Version }}' sigs.k8s.io/controller-runtime)`, ""},
-		{"Dockerfile", "FROM golang\nRUN apk add make git\nRUN CGO_ENABLED=0 make manager", "Dockerfile:3: the container"},
-		{"Containerfile", "FROM golang\nRUN go install ./cmd", "Containerfile:2: the container"},
-		{"manager.Dockerfile", "FROM golang\nRUN cd /src && make", "manager.Dockerfile:2: the container"},
-		{"Dockerfile", "FROM rust\nRUN cargo build", ""},
-	} {
-		in, err := inspect(write(t, t.TempDir(), files{c.file: c.text}), true)
-		must(t, err)
-		if got := strings.Join(in.findings, "\n"); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", c.text, got, c.want)
-		}
+	tests := map[string]struct {
+		project files
+		want    string // the start of the findings, or empty for none
+	}{
+		// Setup that selects envtest's binaries.
+		"setup-envtest": {
+			project: files{"Makefile": `eval "$$(setup-envtest use -p env)"`},
+			want:    "Makefile:1: KUBEBUILDER_ASSETS",
+		},
+		"setup-envtest in a variable": {
+			project: files{"test.sh": `eval "$($ENVTEST use 1.34 --print=env)"`},
+			want:    "test.sh:1: KUBEBUILDER_ASSETS",
+		},
+		"Setenv": {
+			project: files{"x.go": `package x; var _ = os.Setenv("KUBEBUILDER_ASSETS", dir)`},
+			want:    "x.go:1: KUBEBUILDER_ASSETS",
+		},
+		"download": {
+			project: files{"x.go": suite + `var _ = envtest.Environment{DownloadBinaryAssets: true}`},
+			want:    "x.go:2: DownloadBinaryAssets",
+		},
+		"mkdir is harmless":  {project: files{"test.sh": `mkdir -p env`}},
+		"Getenv is harmless": {project: files{"x.go": suite + `var _ = os.Getenv("KUBEBUILDER_ASSETS")`}},
+
+		// Ways to read controller-runtime's version that would pick up the replace directive.
+		"sed": {
+			project: files{"tools.mk": `V = $(shell sed -n 's/.*\/controller-runtime //p' go.mod)`},
+			want:    "tools.mk:1: the controller-runtime version",
+		},
+		"go list": {
+			project: files{"Makefile": `V = $(shell $(GO) list -m sigs.k8s.io/controller-runtime)`},
+			want:    "Makefile:1: the controller-runtime version",
+		},
+		"gomodver": {
+			project: files{"Makefile": `V = $(call gomodver,sigs.k8s.io/controller-runtime)`},
+			want:    "Makefile:1: the controller-runtime version",
+		},
+		"go list of the replacement": {
+			project: files{
+				"Makefile": `V = $(shell go list -m -f '{{with .Replace}}{{.Version}}{{end}}' ` +
+					`sigs.k8s.io/controller-runtime)`,
+			},
+			want: "Makefile:1: the controller-runtime version",
+		},
+		"go list of the requirement is harmless": {
+			project: files{"Makefile": `V = $(shell go list -m -f '{{ .Version }}' sigs.k8s.io/controller-runtime)`},
+		},
+
+		// Container builds, which cannot see the checkout.
+		"make is installed and then run": {
+			project: files{"Dockerfile": "FROM golang\nRUN apk add make git\nRUN CGO_ENABLED=0 make manager"},
+			want:    "Dockerfile:3: the container",
+		},
+		"go install": {
+			project: files{"Containerfile": "FROM golang\nRUN go install ./cmd"},
+			want:    "Containerfile:2: the container",
+		},
+		"make after cd": {
+			project: files{"manager.Dockerfile": "FROM golang\nRUN cd /src && make"},
+			want:    "manager.Dockerfile:2: the container",
+		},
+		"cargo is harmless": {project: files{"Dockerfile": "FROM rust\nRUN cargo build"}},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			findings := inspectFiles(t, tc.project, forCheckout).findings
+			wantPrefix(t, strings.Join(findings, "\n"), tc.want)
+		})
 	}
 }
 
+// A migration raises go.mod to Go 1.26, and lists the lines that pin an older Go. Comments, ranges,
+// other tools and images that download their toolchain do not count.
 func TestGoThatIsTooOld(t *testing.T) {
-	publish(t)
-	dir := operator(t, write(t, t.TempDir(), files{
-		"Dockerfile":               "FROM example.com/golang:1.25.3-alpine\nFROM golang:1.26\n# FROM golang:1.20\n",
-		"auto.Dockerfile":          "FROM golang:1.24\nENV GOTOOLCHAIN=auto\n",
-		"Makefile":                 "HUGO_VERSION = 1.2\nGO_VERSION ?= 1.24\n",
+	setUpProxy(t)
+	dir := newOperator(t, t.TempDir())
+	writeFiles(t, dir, files{
+		"Dockerfile":      "FROM example.com/golang:1.25.3-alpine\nFROM golang:1.26\n# FROM golang:1.20\n",
+		"auto.Dockerfile": "FROM golang:1.24\nENV GOTOOLCHAIN=auto\n",
+		"Makefile":        "HUGO_VERSION = 1.2\nGO_VERSION ?= 1.24\n",
+
 		".github/workflows/ci.yml": "go-version: '1.25.x'\ngo-version: 1.27.1\ngo-version: 1.9\ngo-version: '>=1.24'\n",
-	}))
-	said := run(t, checkout(t, t.TempDir()), dir)
-	contains(t, said, "Dockerfile:1: Go 1.25 is too old for go.mod: use 1.26.0 or later", "Makefile:2: Go 1.24", "ci.yml:1: Go 1.25", "ci.yml:3: Go 1.9")
-	if strings.Count(said, "too old") != 4 {
-		t.Error(said)
-	}
+	})
+
+	output := mustMigrate(t, newCheckout(t, t.TempDir()), dir)
+
+	wantContains(t, output,
+		"Dockerfile:1: Go 1.25 is too old for go.mod: use 1.26.0 or later",
+		"Makefile:2: Go 1.24",
+		"ci.yml:1: Go 1.25",
+		"ci.yml:3: Go 1.9")
+	wantCount(t, output, "too old", 4)
+}
+
+// Wherry's envtest runs built-in controllers. Only its users are told how to turn them off.
+func TestMigrateNamesTheControllersOfEnvtest(t *testing.T) {
+	withEnvtest := inspectFiles(t, files{"x_test.go": importsEnvtest}, forRelease)
+	withoutEnvtest := inspectFiles(t, files{"x_test.go": "package x\n"}, forRelease)
+
+	wantContains(t, withEnvtest.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all")
+	wantNotContains(t, withoutEnvtest.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all")
 }
 
 func TestMigrateNamesTheServiceAccountAndTheVersion(t *testing.T) {
-	in, err := inspect(write(t, t.TempDir(), files{"x_test.go": `package x; import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`}), false)
-	must(t, err)
-	contains(t, in.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector", "a different version of Kubernetes")
+	advice := inspectFiles(t, files{"x_test.go": importsEnvtest}, forRelease).envtestAdvice()
+
+	wantContains(t, advice, "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector")
+	wantContains(t, advice, "a different version of Kubernetes")
 }
 
+// A client-go lock for leader election needs Wherry's adapter. Once it has that, the finding goes.
 func TestWrappedLockIsNotListed(t *testing.T) {
 	t.Setenv("KUBEBUILDER_ASSETS", "")
 	const (
-		header   = `package x; import ctrl "sigs.k8s.io/controller-runtime";`
-		clientGo = `import "k8s.io/client-go/tools/leaderelection/resourcelock";`
-		adapter  = `import adapter "github.com/wherry-dev/wherry/manager/leaderelection/resourcelock";`
-		options  = `var _ = ctrl.Options{LeaderElectionResourceLockInterface: lock};`
-		wrapped  = `var lock = adapter.New(theirs)`
+		header         = `package x; import ctrl "sigs.k8s.io/controller-runtime";`
+		useLock        = `var _ = ctrl.Options{LeaderElectionResourceLockInterface: lock};`
+		importClientGo = `import "k8s.io/client-go/tools/leaderelection/resourcelock";`
+		importAdapter  = `import adapter "github.com/wherry-dev/wherry/manager/leaderelection/resourcelock";`
+		wrapLock       = `var lock = adapter.New(theirs)`
 	)
-	for name, c := range map[string]struct {
-		project files
-		want    int
+	tests := map[string]struct {
+		project      files
+		wantFindings int
 	}{
-		"not wrapped":             {files{"a.go": header + clientGo + options + "var lock, _ = resourcelock.New()"}, 1},
-		"wrapped":                 {files{"a.go": header + adapter + options + wrapped}, 0},
-		"wrapped in another file": {files{"a.go": header + options, "b.go": "package x;" + adapter + wrapped}, 0},
-	} {
-		in, err := inspect(write(t, t.TempDir(), c.project), true)
-		must(t, err)
-		if len(in.findings) != c.want {
-			t.Errorf("%s: got the findings %q, want %d", name, in.findings, c.want)
+		"not wrapped": {
+			project:      files{"a.go": header + importClientGo + useLock + "var lock, _ = resourcelock.New()"},
+			wantFindings: 1,
+		},
+		"wrapped": {project: files{"a.go": header + importAdapter + useLock + wrapLock}},
+		"wrapped in another file": {
+			project: files{"a.go": header + useLock, "b.go": "package x;" + importAdapter + wrapLock},
+		},
+	}
+	for name, tc := range tests {
+		if got := inspectFiles(t, tc.project, forCheckout).findings; len(got) != tc.wantFindings {
+			t.Errorf("%s: findings = %q, want %d of them", name, got, tc.wantFindings)
 		}
 	}
 }

@@ -4,326 +4,205 @@
 package migrate
 
 import (
-	"context"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"golang.org/x/mod/modfile"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
+// These tests migrate a stub operator with controller-runtime v0.24.1 and Kubernetes v0.36 to a stub
+// of Wherry, which needs Kubernetes v0.37.
+
+// In any layout, a migration compiles and can be repeated, and an undo restores every file.
 func TestThereAndBack(t *testing.T) {
-	publish(t)
-	for name, prepare := range map[string]string{
-		"plain":                    "version",
-		"vendored":                 "mod vendor",
-		"held by replace":          "mod edit -replace k8s.io/client-go=k8s.io/client-go@v0.36.0",
-		"its own workspace":        "work init .",
-		"vendored workspace":       "work init .;work vendor",
-		"vendored, in a workspace": "mod vendor;work init .",
+	setUpProxy(t)
+	for name, goCommands := range map[string][]string{
+		"plain":                    nil,
+		"vendored":                 {"mod vendor"},
+		"held by replace":          {"mod edit -replace k8s.io/client-go=k8s.io/client-go@v0.36.0"},
+		"its own workspace":        {"work init ."},
+		"vendored workspace":       {"work init .", "work vendor"},
+		"vendored, in a workspace": {"mod vendor", "work init ."},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := operator(t, t.TempDir())
-			for args := range strings.SplitSeq(prepare, ";") {
-				goIn(t, dir, args)
+			dir := newOperator(t, t.TempDir())
+			for _, args := range goCommands {
+				runGo(t, dir, args)
 			}
-			to := checkout(t, filepath.Join(dir, "third_party", "wherry"))
-			before := read(t, dir)
+			wherry := newCheckout(t, filepath.Join(dir, "third_party", "wherry"))
+			before := readFiles(t, dir)
+
 			for range 2 {
-				if said := run(t, to, dir); !strings.HasSuffix(said, "It builds.\n") {
-					t.Error(said)
+				if output := mustMigrate(t, wherry, dir); !strings.HasSuffix(output, "It builds.\n") {
+					t.Errorf("want a successful build and nothing to do, got:\n%s", output)
 				}
 			}
-			contains(t, read(t, dir)["go.mod"], "component-helpers v0.37.0", "=> ./third_party/wherry/compat")
-			goIn(t, dir, "list -export")
-			undo(t, dir)
-			unchanged(t, dir, before)
+			wantContains(t, readGoMod(t, dir), "component-helpers v0.37.0", "=> ./third_party/wherry/compat")
+			wantCompiles(t, dir)
+
+			mustUndo(t, dir)
+			wantUnchanged(t, dir, before)
 		})
 	}
 }
 
-func TestUndoKeepsEdits(t *testing.T) {
-	publish(t)
-	to := checkout(t, t.TempDir())
-	for _, c := range []struct{ first, again bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			dir := operator(t, t.TempDir())
-			if c.first {
-				firstMigrate(t, to.Checkout, dir)
-				goIn(t, dir, "mod tidy")
-			} else {
-				run(t, to, dir)
-			}
-			write(t, dir, files{"mine.go": `package main; import _ "example.com/mine"`})
-			goIn(t, dir, "get example.com/mine example.com/unused example.com/lib@v1.2.0")
-			mod := strings.Replace(read(t, dir)["go.mod"], "/compat\n", "/compat // on trial\n", 1)
-			write(t, dir, files{"go.mod": mod + "\n// my note\nexclude example.com/old v0.9.0\nreplace example.com/x => ../x\n"})
-			if c.again {
-				run(t, to, dir)
-			}
-			undo(t, dir)
-			mod = read(t, dir)["go.mod"]
-			contains(t, mod, "mine v1.0.0", "unused v1.0.0", "lib v1.2.0 // why we need it", "// my note\nexclude", "=> ../x", "// on trial",
-				"go 1.24.0", "client-go v0.36.0 // indirect", "component-helpers v0.36.0", "old v1.0.0 // indirect")
-			if strings.Contains(mod, "wherry") || strings.Contains(mod, "compat") {
-				t.Error(mod)
-			}
-		})
-	}
-}
-
+// go.mod keeps one block of direct and one of indirect requirements.
 func TestLayoutOfGoModStays(t *testing.T) {
-	publish(t)
-	dir, to := operator(t, t.TempDir()), checkout(t, t.TempDir())
+	setUpProxy(t)
+	dir, wherry := newOperator(t, t.TempDir()), newCheckout(t, t.TempDir())
 	// Wherry brings in a module that the operator lacks.
-	write(t, to.Checkout, files{"mine.go": `package x; import _ "example.com/mine"`})
-	goIn(t, to.Checkout, "mod tidy")
-	before := read(t, dir)["go.mod"]
-	run(t, to, dir)
-	mod := read(t, dir)["go.mod"]
-	if strings.Count(mod, "require ") != 2 {
-		t.Errorf("want one block of direct and one of indirect requirements:\n%s", mod)
-	}
+	writeFiles(t, wherry.Checkout, files{"mine.go": `package x; import _ "example.com/mine"`})
+	runGo(t, wherry.Checkout, "mod tidy")
+	original := readGoMod(t, dir)
+
+	mustMigrate(t, wherry, dir)
+	wantCount(t, readGoMod(t, dir), "require ", 2)
+
+	// After an edit, Undo reverts go.mod line by line instead of restoring the backup.
 	const note = "// my note\n"
-	undo(t, write(t, dir, files{"go.mod": note + mod}))
-	if got := read(t, dir)["go.mod"]; got != note+before {
-		t.Errorf("got\n%s\nwant\n%s", got, note+before)
+	writeFiles(t, dir, files{"go.mod": note + readGoMod(t, dir)})
+	mustUndo(t, dir)
+	if got, want := readGoMod(t, dir), note+original; got != want {
+		t.Errorf("go.mod after the undo:\n%s\nwant:\n%s", got, want)
 	}
 }
 
-func TestUndoToAnOlderAPI(t *testing.T) {
-	proxy := publish(t)
-	for _, version := range []string{"v0.23.3", "v0.25.0", origin.API, "v0.26.0"} {
-		serve(t, proxy, splitModule(origin.ControllerRuntime+"@"+version), time.Time{},
-			files{"go.mod": "module " + origin.ControllerRuntime + "\ngo 1.24.0\n", "x.go": "package x"})
-	}
-
-	to := checkout(t, t.TempDir())
-	for version, want := range map[string]bool{
-		"v0.22.4": true, "v0.23.3": true, "v0.24.1": true, "v0.25.0": false, origin.API: false, "v0.26.0": false,
-	} {
-		dir := operator(t, t.TempDir())
-		goIn(t, dir, "get "+origin.ControllerRuntime+"@"+version)
-		run(t, to, dir)
-		if said := undo(t, dir); strings.Contains(said, "may not compile with controller-runtime "+version) != want {
-			t.Errorf("%s: want a warning: %t, got: %s", version, want, said)
-		}
-	}
-}
-
-func TestUndoOfFirstMigrate(t *testing.T) {
-	publish(t)
-	for _, folder := range []string{"./third_party/wherry", "third_party/wherry"} {
-		dir := operator(t, t.TempDir())
-		goIn(t, dir, "mod vendor")
-		checkout(t, filepath.Join(dir, folder))
-		before := read(t, dir)
-		firstMigrate(t, folder, dir)
-		if modfile.IsDirectoryPath(folder) { // the go command cannot read the other
-			goIn(t, dir, "mod tidy")
-			goIn(t, dir, "mod vendor")
-		}
-		undo(t, dir)
-		unchanged(t, dir, before)
-	}
-}
-
-// A migration that is killed while it downloads has already changed go.mod.
-func TestUndoAfterKill(t *testing.T) {
-	publish(t)
-	to := checkout(t, t.TempDir())
-	for _, again := range []bool{false, true} {
-		dir := operator(t, t.TempDir())
-		before := read(t, dir)
-		p, err := open(t.Context(), io.Discard, dir)
-		must(t, err)
-		killed, kill := context.WithCancel(t.Context())
-		kill()
-		if p.migrate(killed, to) == nil { // without atomically, nothing is put back
-			t.Fatal("the migration has finished")
-		}
-		contains(t, read(t, dir)["go.mod"], "component-helpers v0.37.0")
-		if again {
-			run(t, to, dir)
-		}
-		undo(t, dir)
-		unchanged(t, dir, before)
-	}
-}
-
-func TestUndoAfterPinAndWithoutCheckout(t *testing.T) {
-	publish(t)
-	dir, second := operator(t, t.TempDir()), checkout(t, filepath.Join(t.TempDir(), "second one"))
-	before := read(t, dir)
-	run(t, checkout(t, t.TempDir()), dir)
-	must(t, Pin(t.Context(), io.Discard, second, dir))
-	contains(t, read(t, dir)["go.mod"], "second one/compat")
-	must(t, os.RemoveAll(second.Checkout))
-	undo(t, dir)
-	unchanged(t, dir, before)
-}
-
-func TestUndoKeepsWherryThatIsImported(t *testing.T) {
-	publish(t)
-	dir := operator(t, t.TempDir())
-	run(t, checkout(t, t.TempDir()), dir)
-	write(t, dir, files{"own.go": `package main; import _ "` + origin.Root + `"`})
-	contains(t, undo(t, dir), "own.go:1: this file imports Wherry")
-	if mod := read(t, dir)["go.mod"]; strings.Contains(mod, "compat") {
-		t.Error(mod)
-	}
-}
-
+// Manual edits in the vendor directory are never lost.
 func TestEditsInVendor(t *testing.T) {
-	publish(t)
-	dir, to := operator(t, t.TempDir()), checkout(t, t.TempDir())
+	setUpProxy(t)
+	dir, wherry := newOperator(t, t.TempDir()), newCheckout(t, t.TempDir())
 	patch := files{"vendor/example.com/lib/x.go": "package x // patched"}
-	goIn(t, dir, "mod vendor")
-	before := read(t, write(t, dir, patch))
-	contains(t, run(t, to, dir), "was left alone", "Builds that use it will fail")
-	undo(t, dir)
-	unchanged(t, dir, before)
 
-	goIn(t, dir, "mod vendor")
-	run(t, to, dir)
-	_, aside, _ := strings.Cut(undo(t, write(t, dir, patch)), "It is kept as ")
-	aside, _, _ = strings.Cut(aside, ".\n")
-	contains(t, read(t, aside)["example.com/lib/x.go"], "patched")
+	// If it was edited before the migration, vendor is left alone.
+	runGo(t, dir, "mod vendor")
+	writeFiles(t, dir, patch)
+	before := readFiles(t, dir)
+	output := mustMigrate(t, wherry, dir)
+	wantContains(t, output, "was left alone", "Builds that use it will fail")
+	mustUndo(t, dir)
+	wantUnchanged(t, dir, before)
+
+	// If it was edited afterwards, the undo keeps a copy.
+	runGo(t, dir, "mod vendor")
+	mustMigrate(t, wherry, dir)
+	writeFiles(t, dir, patch)
+	output = mustUndo(t, dir)
+	keptVendor := readFiles(t, pathAfter(output, "It is kept as "))
+	wantContains(t, keptVendor["example.com/lib/x.go"], "patched")
 }
 
+// In a workspace, each command changes one module and says what the others need.
 func TestWorkspace(t *testing.T) {
-	publish(t)
-	top, to := t.TempDir(), checkout(t, t.TempDir())
-	dir, other := operator(t, filepath.Join(top, "operator")), operator(t, filepath.Join(top, "other"))
-	goIn(t, other, "mod edit -module example.com/other")
-	before := read(t, write(t, top, files{
+	setUpProxy(t)
+	root, wherry := t.TempDir(), newCheckout(t, t.TempDir())
+	operator := newOperator(t, filepath.Join(root, "operator"))
+	other := newOperator(t, filepath.Join(root, "other"))
+	runGo(t, other, "mod edit -module example.com/other")
+	writeFiles(t, root, files{
 		"go.work":         "go 1.24.0\n\nuse (\n\t./api\n\t./operator\n\t./other\n)\n",
 		"api/go.mod":      "module example.com/api\ngo 1.24.0\nrequire k8s.io/client-go v0.36.0\n",
 		"api/x.go":        "package x",
 		"operator/api.go": `package main; import _ "example.com/api"`,
-	}))
-	contains(t, run(t, to, dir), "It builds.", "wherry migrate "+other, "get k8s.io/client-go@v0.37.0")
-	run(t, to, other)
-	contains(t, undo(t, other), "keeps the whole workspace on Wherry", "--undo "+dir)
-	undo(t, dir)
-	must(t, os.RemoveAll(filepath.Join(top, "go.work.sum"))) // any go command may add to it
-	unchanged(t, top, before)
+	})
+	before := readFiles(t, root)
+
+	output := mustMigrate(t, wherry, operator)
+	wantContains(t, output, "It builds.", "wherry migrate "+other, "get k8s.io/client-go@v0.37.0")
+	mustMigrate(t, wherry, other)
+
+	output = mustUndo(t, other)
+	wantContains(t, output, "keeps the whole workspace on Wherry", "--undo "+operator)
+	mustUndo(t, operator)
+
+	must(t, os.RemoveAll(filepath.Join(root, "go.work.sum"))) // any go command may add to it
+	wantUnchanged(t, root, before)
 }
 
+// The output warns that a fork of controller-runtime was dropped, and quotes a path with a space.
 func TestAdviceForAForkInAnOddFolder(t *testing.T) {
-	publish(t)
-	top := write(t, t.TempDir(), files{"fork/go.mod": "module " + origin.ControllerRuntime, "fork/x.go": "package x"})
-	dir := operator(t, filepath.Join(top, "my operator"))
-	goIn(t, dir, "mod edit -replace "+origin.ControllerRuntime+"@v0.24.1=../fork")
-	contains(t, run(t, checkout(t, t.TempDir()), dir), "was replaced by ../fork", "--undo '"+dir+"'")
+	setUpProxy(t)
+	root := t.TempDir()
+	writeFiles(t, root, files{"fork/go.mod": "module " + origin.ControllerRuntime, "fork/x.go": "package x"})
+	dir := newOperator(t, filepath.Join(root, "my operator"))
+	runGo(t, dir, "mod edit -replace "+origin.ControllerRuntime+"@v0.24.1=../fork")
+
+	output := mustMigrate(t, newCheckout(t, t.TempDir()), dir)
+
+	wantContains(t, output, "was replaced by ../fork", "--undo '"+dir+"'")
 }
 
+// If a library needs the old client-go, the user sees the compiler's error and how to upgrade it.
 func TestLibraryThatDoesNotCompile(t *testing.T) {
-	publish(t)
-	dir := operator(t, write(t, t.TempDir(), files{"stale.go": `package main; import _ "example.com/stale"`}))
-	var said strings.Builder
-	contains(t, fmt.Sprint(Run(t.Context(), &said, checkout(t, t.TempDir()), dir)), "does not build yet")
-	contains(t, said.String(), "undefined: c.V36", "To do:\n- go.mod:", "go get example.com/stale@latest")
+	setUpProxy(t)
+	dir := t.TempDir()
+	writeFiles(t, dir, fileImporting("example.com/stale"))
+	newOperator(t, dir)
+
+	var output strings.Builder
+	err := Run(t.Context(), &output, newCheckout(t, t.TempDir()), dir)
+
+	wantErrorContains(t, err, "does not build yet")
+	wantContains(t, output.String(), "undefined: c.V36", "To do:\n- go.mod:", "go get example.com/stale@latest")
 }
 
+// Where a migration fails, so do Undo and Pin, and none of them changes a file.
 func TestErrorsChangeNothing(t *testing.T) {
-	publish(t)
-	to := checkout(t, t.TempDir())
-	for want, extra := range map[string]files{
-		"nothing to migrate":               {"go.mod": "module example.com/x\n"},
-		"go.mod:1: unknown directive":      {"go.mod": "nonsense\n"},
-		"go.mod: move the file away first": {"go.mod.orig": "of a merge"},
-		"go.sum: move the file away first": {"go.sum.orig": "of a merge"},
-		"go.work:3 replaces controller":    {"go.work": "go 1.24.0\nuse .\nreplace sigs.k8s.io/controller-runtime => ../fork\n"},
-		"nothing was changed: go mod tidy": {"x.go": `package main; import _ "example.com/nowhere"`},
-	} {
-		dir := write(t, operator(t, t.TempDir()), extra)
-		before := read(t, dir)
-		contains(t, fmt.Sprint(Run(t.Context(), io.Discard, to, dir)), want)
-		canPin := want == "nothing to migrate"
-		if Undo(t.Context(), io.Discard, dir) == nil || !canPin && Pin(t.Context(), io.Discard, to, dir) == nil {
-			t.Errorf("%s: undo or pin succeeds without a migration", want)
-		}
-		unchanged(t, dir, before)
+	setUpProxy(t)
+	wherry := newCheckout(t, t.TempDir())
+	tests := map[string]struct {
+		files   files
+		wantErr string
+		skipPin bool
+	}{
+		"no controller-runtime": {
+			files:   files{"go.mod": "module example.com/x\n"},
+			wantErr: "nothing to migrate",
+			skipPin: true, // Pin is meant for such modules
+		},
+		"replace in go.work": {
+			files:   files{"go.work": "go 1.24.0\nuse .\nreplace sigs.k8s.io/controller-runtime => ../fork\n"},
+			wantErr: "go.work:3 replaces controller",
+		},
+		"invalid go.mod":     {files: files{"go.mod": "nonsense\n"}, wantErr: "go.mod:1: unknown directive"},
+		"go.mod.orig exists": {files: files{"go.mod.orig": "of a merge"}, wantErr: "go.mod: move the file away first"},
+		"go.sum.orig exists": {files: files{"go.sum.orig": "of a merge"}, wantErr: "go.sum: move the file away first"},
+		"unknown import":     {files: fileImporting("example.com/nowhere"), wantErr: "nothing was changed: go mod tidy"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			dir := newOperator(t, t.TempDir())
+			writeFiles(t, dir, tc.files)
+			before := readFiles(t, dir)
+
+			err := Run(t.Context(), io.Discard, wherry, dir)
+
+			wantErrorContains(t, err, tc.wantErr)
+			if Undo(t.Context(), io.Discard, dir) == nil {
+				t.Error("Undo succeeded, want an error")
+			}
+			if !tc.skipPin && Pin(t.Context(), io.Discard, wherry, dir) == nil {
+				t.Error("Pin succeeded, want an error")
+			}
+			wantUnchanged(t, dir, before)
+		})
 	}
 }
 
-func TestRaise(t *testing.T) {
-	mod, err := modfile.Parse("go.mod", []byte(`require (
-	k8s.io/kubernetes v1.36.1
-	k8s.io/kubectl v0.37.9
-	k8s.io/klog v0.4.0
-)
-replace k8s.io/api => example.com/fork v0.36.0
-`), nil)
-	must(t, err)
-	must(t, raiseKubernetes(mod, "v0.37.3"))
-	contains(t, string(modfile.Format(mod.Syntax)), "kubernetes v1.37.3", "kubectl v0.37.9", "klog v0.4.0", "fork v0.36.0", "v0.0.0 => k8s.io/streaming v0.37.3")
-	contains(t, fmt.Sprint(replacementFindings("go.mod", mod.Replace, "v0.37.3")), "[go.mod:6: k8s.io/api is replaced")
-}
-
-func TestStagingModulesAreThoseOfTheServer(t *testing.T) {
-	mod, err := readMod("../../../../test/apiserver/go.mod")
-	must(t, err)
-	var want []string
-	for _, r := range mod.Replace {
-		want = append(want, strings.TrimPrefix(r.Old.Path, "k8s.io/"))
-	}
-	if !slices.Equal(staging, want) {
-		t.Errorf("staging must be %v", want)
-	}
-}
-
-func TestInspect(t *testing.T) {
-	t.Setenv("KUBEBUILDER_ASSETS", "/somewhere")
-	in, err := inspect(write(t, t.TempDir(), files{
-		"Makefile":   "test:\n\tKUBEBUILDER_ASSETS=x go test ./...\nENVTEST_VERSION ?= $(shell go list -m sigs.k8s.io/controller-runtime)\n",
-		"Dockerfile": "FROM golang\n# go build\nRUN go mod download\n",
-		"main.go": `package main
-import (
-	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/controller/controllertest"
-	"sigs.k8s.io/controller-runtime/pkg/envtest"
-	logf "sigs.k8s.io/controller-runtime/pkg/log"
-	"sigs.k8s.io/controller-runtime/pkg/webhook/conversion"
-)
-func main() {
-	logf.Log = logf.Log.WithName("x")
-	envtest.DefaultKubeAPIServerFlags = nil
-	_ = ctrl.Options{LeaderElectionResourceLockInterface: nil}
-	env.BinaryAssetsDirectory = "bin"
-	ctrl.NewWebhookManagedBy(mgr).For(&v1.Memo{}).
-		WithValidator(v).
-		WithCustomPath("/x")
-	conversion.NewWebhookHandler(scheme)
-	_ = controllertest.FakeInformer{Synced: true}
-	ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}).WithValidator(v)
-	time.Local = nil
-}`}), true)
-	must(t, err)
-	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: the container", "Dockerfile:3: remove",
-		"Makefile:3: the controller-runtime version", "Makefile:2: KUBEBUILDER_ASSETS",
-		"main.go:10: assigning to log.Log", "main.go:11: assigning to envtest.Default",
-		"main.go:12: wrap a client-go lock", "main.go:13: BinaryAssetsDirectory",
-		"main.go:14: use ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})", "main.go:15: use WithCustomValidator",
-		"main.go:16: use WithDefaulterCustomPath", "main.go:17: pass mgr.GetConverterRegistry()",
-		"main.go:18: use controllertest.NewFakeInformer"}
-	if got := slices.Concat(in.findings, in.edits); !slices.EqualFunc(got, want, strings.HasPrefix) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
+// General advice is given only for versions of controller-runtime outside v0.22 to v0.25.
 func TestEditsSince(t *testing.T) {
-	for version, want := range map[string]int{"v0.26.0": 1, "v0.25.1": 0, "v0.24.1": 0, "v0.22.0": 0, "v0.21.0": 1, "v0.15.0": 3} {
-		if got := editsSince(version); len(got) != want {
-			t.Errorf("%s: want %d lines: %q", version, want, got)
+	for version, wantLines := range map[string]int{
+		"v0.26.0": 1, // remove newer APIs
+		"v0.25.1": 0,
+		"v0.24.1": 0,
+		"v0.22.0": 0,
+		"v0.21.0": 1, // read the release notes
+		"v0.15.0": 3, // also change manager options and webhooks
+	} {
+		if got := editsSince(version); len(got) != wantLines {
+			t.Errorf("editsSince(%s) = %q, want %d lines", version, got, wantLines)
 		}
 	}
 }

@@ -3,18 +3,28 @@
 
 package migrate
 
-import "testing"
+import (
+	"testing"
 
-// MAINTAINING.md has this command for a project's README. After a release, main goes on, so most
-// clones are newer.
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+)
+
+// MAINTAINING.md recommends "wherry upgrade latest" to move a project from a clone to the release.
+// That must work even if the clone is newer than the release, as most are.
 func TestPinCommandMovesFromAnyCloneToTheRelease(t *testing.T) {
-	publishWherry(t)
-
-	for name, committed := range map[string]string{"older": "2026-02-15", "newer": "2026-05-01", "without git": ""} {
+	setUpProxyWithWherry(t)
+	clones := map[string]origin.Origin{
+		"older":       newGitClone(t, "clone", beforeLatestRelease),
+		"newer":       newGitClone(t, "clone", afterHeadOfMain),
+		"without git": newClone(t, "clone"),
+	}
+	for name, clone := range clones {
 		t.Run(name, func(t *testing.T) {
-			dir := newProject(t, t.TempDir(), workingTree(t, "clone", committed))
+			dir := newProject(t, t.TempDir(), clone)
+
 			mustUpgrade(t, latestRelease, dir, "latest")
-			wantCode(t, dir, latestRelease.Version)
+
+			wantBuiltFrom(t, dir, latestRelease.Version)
 		})
 	}
 }

@@ -5,52 +5,81 @@ package migrate
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
-	"time"
 )
 
+// If the project imports a package that Wherry's Kubernetes no longer has, the migration names the
+// import instead of passing on the go command's misleading error.
 func TestPackageThatKubernetesHasRemoved(t *testing.T) {
-	proxy := publish(t)
+	const (
+		removed       = "k8s.io/api/autoscaling/v2beta2" // in v0.36, but not in v0.37
+		importRemoved = "\n\nimport _ \"" + removed + "\"\n"
+	)
+	proxy := setUpProxy(t)
 	t.Setenv("GOTOOLCHAIN", "local")
-	const removed, imports = "k8s.io/api/autoscaling/v2beta2", "\n\nimport _ \"k8s.io/api/autoscaling/v2beta2\"\n"
-	add := func(at, mod string, code files) {
-		m := splitModule(at)
-		code["go.mod"] = "module " + m.Path + "\n" + mod
-		serve(t, proxy, m, time.Time{}, code)
-	}
-	add("example.com/scaler@v1.0.0", "go 1.24.0\nrequire k8s.io/api v0.36.0", files{"x.go": "package x" + imports})
-	add("k8s.io/api@v0.36.0", "go 1.24.0", files{"x.go": "package x", "autoscaling/v2beta2/x.go": "package x"})
-	add("k8s.io/api@v0.37.0", "go 1.24.0", files{"x.go": "package x"})
-	to := checkout(t, t.TempDir())
-	cases := []struct {
-		want string
-		code files
+	const apiGoMod = "module k8s.io/api\ngo 1.24.0"
+	addToProxy(t, proxy, "k8s.io/api@v0.36.0", files{
+		"go.mod": apiGoMod, "x.go": "package x", "autoscaling/v2beta2/x.go": "package x",
+	})
+	addToProxy(t, proxy, "k8s.io/api@v0.37.0", files{"go.mod": apiGoMod, "x.go": "package x"})
+	addToProxy(t, proxy, "example.com/scaler@v1.0.0", files{
+		"go.mod": "module example.com/scaler\ngo 1.24.0\nrequire k8s.io/api v0.36.0",
+		"x.go":   "package x" + importRemoved,
+	})
+	wherry := newCheckout(t, t.TempDir())
+
+	tests := map[string]struct {
+		code     files
+		wantHint string // precedes the package in the error
 	}{
-		{"a.go:3: " + removed, files{"a.go": "package main" + imports}},
-		{"e2e/a_test.go:3: " + removed, files{"e2e/a_test.go": "package e2e" + imports}},
-		{"a.go:5: " + removed, files{"a.go": "//go:build e2e\n\npackage main" + imports}},
-		{"go mod why " + removed, files{"a.go": `package main; import _ "example.com/scaler"`}},
+		"code":      {code: files{"a.go": "package main" + importRemoved}, wantHint: "a.go:3: "},
+		"test":      {code: files{"e2e/a_test.go": "package e2e" + importRemoved}, wantHint: "e2e/a_test.go:3: "},
+		"build tag": {code: files{"a.go": "//go:build e2e\n\npackage main" + importRemoved}, wantHint: "a.go:5: "},
+		"library":   {code: fileImporting("example.com/scaler"), wantHint: "go mod why "},
 	}
-	// The go command looks for the package in the latest version, and fails in another way if that needs a newer Go.
-	for patch, latestNeeds := range []string{"go 1.24.0", "go 1.999.0"} {
-		add(fmt.Sprint("k8s.io/api@v0.38.", patch), latestNeeds, files{"x.go": "package x"})
-		for _, c := range cases {
-			dir := operator(t, t.TempDir())
-			goIn(t, dir, "get k8s.io/api@v0.36.0")
-			goIn(t, write(t, dir, c.code), "mod tidy")
-			before := read(t, dir)
-			var said strings.Builder
-			err := Run(t.Context(), &said, to, dir)
-			contains(t, fmt.Sprint(err), "nothing was changed", "Kubernetes 1.37", c.want)
-			unchanged(t, dir, before)
+	// The go command looks for the package in the latest k8s.io/api. It fails differently if that
+	// needs a newer Go.
+	for _, latest := range []struct{ version, goLine string }{
+		{version: "v0.38.0", goLine: "go 1.24.0"},
+		{version: "v0.38.1", goLine: "go 1.999.0"},
+	} {
+		addToProxy(t, proxy, "k8s.io/api@"+latest.version, files{
+			"go.mod": "module k8s.io/api\n" + latest.goLine, "x.go": "package x",
+		})
+
+		for name, tc := range tests {
+			t.Run(name+" with "+latest.goLine, func(t *testing.T) {
+				dir := newOperatorWithOldAPI(t, tc.code)
+				runGo(t, dir, "mod tidy")
+				before := readFiles(t, dir)
+
+				err := Run(t.Context(), io.Discard, wherry, dir)
+
+				wantErrorContains(t, err, "nothing was changed", "Kubernetes 1.37", tc.wantHint+removed)
+				wantUnchanged(t, dir, before)
+			})
 		}
-		// In a workspace, tidy passes over what it cannot find.
-		dir := operator(t, t.TempDir())
-		goIn(t, dir, "get k8s.io/api@v0.36.0")
-		write(t, dir, files{"a.go": "package main" + imports + `import _ "k8s.io/api"`, "go.work": "go 1.24.0\nuse .\n"})
-		var said strings.Builder
-		err := Run(t.Context(), &said, to, dir)
-		contains(t, fmt.Sprint(&said, err), "a.go:3: ", removed, "use another version of")
+
+		// In a workspace, tidy skips what it cannot find, so the advice may be in the output instead.
+		t.Run("workspace with "+latest.goLine, func(t *testing.T) {
+			dir := newOperatorWithOldAPI(t, files{
+				"a.go":    "package main" + importRemoved + `import _ "k8s.io/api"`,
+				"go.work": "go 1.24.0\nuse .\n",
+			})
+
+			var output strings.Builder
+			err := Run(t.Context(), &output, wherry, dir)
+
+			wantContains(t, fmt.Sprint(&output, err), "a.go:3: ", removed, "use another version of")
+		})
 	}
+}
+
+func newOperatorWithOldAPI(t *testing.T, extra files) string {
+	t.Helper()
+	dir := newOperator(t, t.TempDir())
+	runGo(t, dir, "get k8s.io/api@v0.36.0")
+	return writeFiles(t, dir, extra)
 }

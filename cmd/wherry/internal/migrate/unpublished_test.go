@@ -14,13 +14,17 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
+// Until Wherry is published, a third party could publish code under its module path. A project that
+// uses an unpublished clone must never get that code. Its replace directives therefore apply to all
+// versions, and a comment in go.mod says why.
+
 // cloneComment is a part of the comment that go.mod has for an unpublished checkout.
 const cloneComment = "// Wherry comes from this directory"
 
 // publishAsThirdParty serves releases under Wherry's module path from a proxy on loopback.
 func publishAsThirdParty(t *testing.T) {
 	t.Helper()
-	server := httptest.NewServer(http.FileServer(http.Dir(publishWherry(t))))
+	server := httptest.NewServer(http.FileServer(http.Dir(setUpProxyWithWherry(t))))
 	t.Cleanup(server.Close)
 	t.Setenv("GOPROXY", server.URL)
 
@@ -31,13 +35,10 @@ func publishAsThirdParty(t *testing.T) {
 	t.Setenv("GOPRIVATE", "")
 }
 
-// wantComments checks how often the go.mod in dir has cloneComment.
-func wantComments(t *testing.T, dir string, want int) {
+// wantCloneComments checks how often the go.mod in dir has cloneComment.
+func wantCloneComments(t *testing.T, dir string, want int) {
 	t.Helper()
-	mod := read(t, dir)["go.mod"]
-	if got := strings.Count(mod, cloneComment); got != want {
-		t.Errorf("go.mod has the comment %d times, want %d:\n%s", got, want, mod)
-	}
+	wantCount(t, readGoMod(t, dir), cloneComment, want)
 }
 
 // asEarlierRelease runs command so that it writes what 0.13.0 wrote for an unpublished clone:
@@ -46,155 +47,171 @@ func asEarlierRelease(t *testing.T, clone origin.Origin, command func()) {
 	t.Helper()
 	releasedAt(t, clone, "https://"+origin.Root+"/releases/download")
 	command()
-	write(t, clone.Checkout, files{releaseRecord: "{}\n"})
+	writeFiles(t, clone.Checkout, files{releaseRecord: "{}\n"})
 }
 
+// However a project came to use an unpublished clone, "go get -u" does not move it away.
 func TestGoGetKeepsAnUnpublishedClone(t *testing.T) {
 	publishAsThirdParty(t)
-	clone := workingTree(t, "clone", "")
+	clone := newClone(t, "clone")
 
 	for name, setUp := range map[string]func(t *testing.T, dir string){
 		"new":     func(t *testing.T, dir string) { newProject(t, dir, clone) },
-		"migrate": func(t *testing.T, dir string) { run(t, clone, operator(t, dir)) },
-		"pin":     func(t *testing.T, dir string) { mustPin(t, clone, service(t, dir)) },
+		"migrate": func(t *testing.T, dir string) { mustMigrate(t, clone, newOperator(t, dir)) },
+		"pin":     func(t *testing.T, dir string) { mustPin(t, clone, newPlainModule(t, dir)) },
 		"upgrade from a commit": func(t *testing.T, dir string) {
-			mustUpgrade(t, clone, newProject(t, dir, earlyCommit), "")
+			mustUpgrade(t, clone, newProject(t, dir, earlyCommit), noVersion)
 		},
 		"upgrade from 0.13.0": func(t *testing.T, dir string) {
 			asEarlierRelease(t, clone, func() { newProject(t, dir, clone) })
-			contains(t, read(t, dir)["go.mod"], origin.Root+" "+untagged+" => ")
-			mustUpgrade(t, clone, dir, "")
+			wantContains(t, readGoMod(t, dir), origin.Root+" "+untagged+" => ")
+			mustUpgrade(t, clone, dir, noVersion)
 		},
 		"pin after go get has left the clone": func(t *testing.T, dir string) {
 			asEarlierRelease(t, clone, func() { newProject(t, dir, clone) })
-			goIn(t, dir, "get -u ./...")
-			wantCode(t, dir, latestRelease.Version, origin.Root)
+			runGo(t, dir, "get -u ./...")
+			wantBuiltFrom(t, dir, latestRelease.Version, origin.Root)
 			mustPin(t, clone, dir)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			setUp(t, dir)
-			goIn(t, write(t, dir, files{"main.go": importsAll}), "mod tidy")
+			writeFiles(t, dir, files{"main.go": importsAll})
+			runGo(t, dir, "mod tidy")
 
-			goIn(t, dir, "get -u ./...")
-			goIn(t, dir, "mod tidy")
-			wantCode(t, dir, "clone")
-			wantComments(t, dir, 1)
+			runGo(t, dir, "get -u ./...")
+			runGo(t, dir, "mod tidy")
+			wantBuiltFrom(t, dir, "clone")
+			wantCloneComments(t, dir, 1)
 		})
 	}
 }
 
+// A clone counts as published only if it records a release at Wherry's module path. From there, and
+// from a commit, "go get" moves a project as usual.
 func TestOnlyAnUnpublishedCloneIsKept(t *testing.T) {
 	publishAsThirdParty(t)
-	withoutRecord := workingTree(t, "clone", "")
+	withoutRecord := newClone(t, "clone")
 	must(t, os.Remove(filepath.Join(withoutRecord.Checkout, releaseRecord)))
+	releasedElsewhere := releasedAt(t, newClone(t, "clone"), "https://files.example.com/wherry")
 
-	for name, c := range map[string]struct {
-		from     origin.Origin
-		want     string
-		comments int
+	tests := map[string]struct {
+		uses         origin.Origin
+		wantSource   string
+		wantComments int
 	}{
-		"no record":                  {withoutRecord, "clone", 1},
-		"release on another host":    {releasedAt(t, workingTree(t, "clone", ""), "https://files.example.com/wherry"), "clone", 1},
-		"release at the module path": {publishedTree(t, "clone"), headOfMain.Version, 0},
-		"commit from a private host": {earlyCommit, headOfMain.Version, 0},
-	} {
+		"no record":                  {uses: withoutRecord, wantSource: "clone", wantComments: 1},
+		"release on another host":    {uses: releasedElsewhere, wantSource: "clone", wantComments: 1},
+		"release at the module path": {uses: newPublishedClone(t, "clone"), wantSource: headOfMain.Version},
+		"commit from a private host": {uses: earlyCommit, wantSource: headOfMain.Version},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			dir := newProject(t, t.TempDir(), c.from)
-			goIn(t, dir, "get "+origin.Root+"@main")
-			wantCode(t, dir, c.want, origin.Root)
-			wantComments(t, dir, c.comments)
+			dir := newProject(t, t.TempDir(), tc.uses)
+
+			runGo(t, dir, "get "+origin.Root+"@main")
+
+			wantBuiltFrom(t, dir, tc.wantSource, origin.Root)
+			wantCloneComments(t, dir, tc.wantComments)
 		})
 	}
 }
 
+// An upgrade widens the directives of an earlier release to all versions. Later commands then have
+// nothing to change.
 func TestUpgradeConvertsTheDirectivesOnce(t *testing.T) {
 	publishAsThirdParty(t)
-	top, clone := t.TempDir(), workingTree(t, "clone", "")
+	top, clone := t.TempDir(), newClone(t, "clone")
 	dir, deeper := filepath.Join(top, "one"), filepath.Join(top, "more", "two")
 	asEarlierRelease(t, clone, func() {
 		newProject(t, dir, clone)
 		newProject(t, deeper, clone)
 	})
-	goIn(t, dir, "mod vendor")
+	runGo(t, dir, "mod vendor")
 
-	// Convert a vendored module on its own, and then the rest of its new workspace.
-	mustUpgrade(t, clone, dir, "")
-	goIn(t, dir, "list -mod=vendor -deps .")
+	// Convert a vendored module on its own.
+	mustUpgrade(t, clone, dir, noVersion)
+	runGo(t, dir, "list -mod=vendor -deps .") // fails if vendor does not match go.mod
+
+	// Convert the second module by way of a shared workspace.
 	must(t, os.RemoveAll(filepath.Join(dir, "vendor")))
-	goIn(t, top, "work init one more/two")
-	mustUpgrade(t, clone, dir, "")
+	runGo(t, top, "work init one more/two")
+	mustUpgrade(t, clone, dir, noVersion)
 	for _, dir := range []string{dir, deeper} {
-		contains(t, read(t, dir)["go.mod"], origin.Root+" => ", origin.Test+" => ")
-		wantComments(t, dir, 1)
-		wantCode(t, dir, "clone")
+		wantContains(t, readGoMod(t, dir), origin.Root+" => ", origin.Test+" => ")
+		wantCloneComments(t, dir, 1)
+		wantBuiltFrom(t, dir, "clone")
 	}
 
-	converted := read(t, top)
-	mustUpgrade(t, clone, dir, "")
+	converted := readFiles(t, top)
+	mustUpgrade(t, clone, dir, noVersion)
 	mustPin(t, clone, dir)
-	unchanged(t, top, converted)
+	wantUnchanged(t, top, converted)
 }
 
+// The user's own comment on the same directive stays for as long as the directive does.
 func TestLeavingTheCloneRemovesOnlyItsComment(t *testing.T) {
 	publishAsThirdParty(t)
-	clone := workingTree(t, "clone", "")
-	const note = "// Ask the platform team before you change this.\n"
+	clone := newClone(t, "clone")
+	const userNote = "// Ask the platform team before you change this.\n"
 
-	for name, c := range map[string]struct {
-		to        origin.Origin
-		want      string
-		keepsNote bool // a release needs no directive, and the note goes with its line
+	tests := map[string]struct {
+		to         origin.Origin
+		wantSource string
+		wantNote   bool
 	}{
-		"release":                    {latestRelease, latestRelease.Version, false},
-		"commit from a private host": {headOfMain, headOfMain.Version, true},
-		"published clone":            {publishedTree(t, "published"), "published", true},
-	} {
+		"release":         {to: latestRelease, wantSource: latestRelease.Version}, // needs no directive
+		"commit":          {to: headOfMain, wantSource: headOfMain.Version, wantNote: true},
+		"published clone": {to: newPublishedClone(t, "published"), wantSource: "published", wantNote: true},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			dir := newProject(t, t.TempDir(), clone)
-			wantComments(t, dir, 1)
-			write(t, dir, files{"go.mod": strings.Replace(read(t, dir)["go.mod"], cloneComment, note+cloneComment, 1)})
+			wantCloneComments(t, dir, 1)
+			withNote := strings.Replace(readGoMod(t, dir), cloneComment, userNote+cloneComment, 1)
+			writeFiles(t, dir, files{"go.mod": withNote})
 
-			mustUpgrade(t, c.to, dir, c.to.Version)
-			wantCode(t, dir, c.want)
-			mod := read(t, dir)["go.mod"]
-			if got := strings.Replace(mod, note, "", 1); strings.Contains(got, "// Wherry") || strings.Contains(got, "wherry upgrade") {
-				t.Errorf("go.mod still has a part of the comment:\n%s", mod)
-			}
-			if c.keepsNote {
-				contains(t, mod, note)
+			mustUpgrade(t, tc.to, dir, tc.to.Version)
+
+			wantBuiltFrom(t, dir, tc.wantSource)
+			goMod := readGoMod(t, dir)
+			wantNotContains(t, goMod, "// Wherry", "wherry upgrade") // parts of the clone's comment
+			if tc.wantNote {
+				wantContains(t, goMod, userNote)
 			}
 		})
 	}
 }
 
 func TestUndoLeavesNoCommentAboutTheClone(t *testing.T) {
-	publishRuntimes(t)
-	clone := workingTree(t, "clone", "")
+	setUpProxyWithRuntimes(t)
+	clone := newClone(t, "clone")
 
 	for name, migrate := range map[string]func(t *testing.T, dir string){
-		"migrated": func(t *testing.T, dir string) { run(t, clone, dir) },
+		"migrated": func(t *testing.T, dir string) { mustMigrate(t, clone, dir) },
 		"converted": func(t *testing.T, dir string) {
-			asEarlierRelease(t, clone, func() { run(t, clone, dir) })
-			mustUpgrade(t, clone, dir, "")
+			asEarlierRelease(t, clone, func() { mustMigrate(t, clone, dir) })
+			mustUpgrade(t, clone, dir, noVersion)
 		},
 		"record lost": func(t *testing.T, dir string) {
-			run(t, clone, dir)
+			mustMigrate(t, clone, dir)
 			must(t, os.Remove(filepath.Join(dir, recordFile)))
 		},
 	} {
 		// After an edit, Undo reverts go.mod line by line instead of restoring the backup.
 		for edited, note := range map[string]string{"unedited": "", "edited": "// My operator.\n"} {
 			t.Run(name+" and "+edited, func(t *testing.T) {
-				dir := oldOperator(t)
-				want := note + read(t, dir)["go.mod"]
+				dir := newOldOperator(t)
+				want := note + readGoMod(t, dir)
 				migrate(t, dir)
-				wantComments(t, dir, 1)
+				wantCloneComments(t, dir, 1)
+				writeFiles(t, dir, files{"go.mod": note + readGoMod(t, dir)})
 
-				undo(t, write(t, dir, files{"go.mod": note + read(t, dir)["go.mod"]}))
-				if got := read(t, dir)["go.mod"]; got != want {
-					t.Errorf("got\n%s\nwant\n%s", got, want)
+				mustUndo(t, dir)
+
+				if got := readGoMod(t, dir); got != want {
+					t.Errorf("go.mod after the undo:\n%s\nwant:\n%s", got, want)
 				}
 			})
 		}

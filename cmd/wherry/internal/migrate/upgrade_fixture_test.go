@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,11 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// The published versions of Wherry, in the order of their commits: each is of the month after the one before.
+// This file provides stubs of Wherry in several versions. The package comment of each stub is a
+// label: its version, or the name of its clone. wantBuiltFrom reads it to see which one a build uses.
+
+// The published versions of Wherry. They were committed on the first of January, February, March
+// and April 2026, in this order.
 var (
 	firstRelease  = origin.Origin{Version: "v0.1.0"}
 	earlyCommit   = origin.Origin{Version: "v0.0.0-20260201000000-aaaaaaaaaaaa"}
@@ -26,56 +31,96 @@ var (
 	headOfMain    = origin.Origin{Version: "v0.0.0-20260401000000-bbbbbbbbbbbb"}
 )
 
-// wherryModules returns the files of Wherry's modules by their folder. The comment of each package is name.
-func wherryModules(name, mutual, kubernetes string) map[string]files {
-	requires := "\ngo 1.26.0\nrequire k8s.io/client-go " + kubernetes + "\n"
-	root, test := "require "+origin.Root+" "+mutual+"\n", "require "+origin.Test+" "+mutual+"\n"
-	code := func(imports string) string { return fmt.Sprintf("// %s\npackage x\nimport _ %q", name, imports) }
+// Commit dates for clones.
+const beforeLatestRelease, afterHeadOfMain = "2026-02-15", "2026-05-01"
+
+// wherryModules returns the files of Wherry's three modules, keyed by directory. The modules require
+// each other at mutualVersion.
+func wherryModules(label, mutualVersion, clientGoVersion string) map[string]files {
+	common := "\ngo 1.26.0\nrequire k8s.io/client-go " + clientGoVersion + "\n"
+	requireRoot := "require " + origin.Root + " " + mutualVersion + "\n"
+	requireTest := "require " + origin.Test + " " + mutualVersion + "\n"
+	codeImporting := func(path string) string {
+		return fmt.Sprintf("// %s\npackage x\nimport _ %q", label, path)
+	}
 	return map[string]files{
-		".":      {"go.mod": "module " + origin.Root + requires, "x.go": code("k8s.io/client-go"), "CHANGELOG.md": name},
-		"test":   {"go.mod": "module " + origin.Test + requires + root, "x.go": code(origin.Root)},
-		"compat": {"go.mod": "module " + origin.ControllerRuntime + requires + root + test, "x.go": code(origin.Root)},
+		".": {
+			"go.mod":       "module " + origin.Root + common,
+			"x.go":         codeImporting("k8s.io/client-go"),
+			"CHANGELOG.md": label,
+		},
+		"test": {
+			"go.mod": "module " + origin.Test + common + requireRoot,
+			"x.go":   codeImporting(origin.Root),
+		},
+		"compat": {
+			"go.mod": "module " + origin.ControllerRuntime + common + requireRoot + requireTest,
+			"x.go":   codeImporting(origin.Root),
+		},
 	}
 }
 
-// publishWherry fills a proxy with the versions above, and returns its folder. Only the first has the older Kubernetes.
-func publishWherry(t *testing.T) string {
+// setUpProxyWithWherry is like setUpProxy, and also publishes the four versions above.
+func setUpProxyWithWherry(t *testing.T) string {
 	t.Helper()
-	proxy := publish(t)
-	for i, v := range []struct{ version, mutual, compat, kubernetes, alias string }{
-		{firstRelease.Version, firstRelease.Version, "v0.25.100", "v0.36.0", "v0.1"},
-		{earlyCommit.Version, untagged, earlyCommit.Version, "v0.37.0", "aaaaaaa"},
-		{latestRelease.Version, latestRelease.Version, "v0.25.200", "v0.37.0", "v0.2"},
-		{headOfMain.Version, untagged, headOfMain.Version, "v0.37.0", "main"},
-	} {
-		for folder, content := range wherryModules(v.version, v.mutual, v.kubernetes) {
-			m := module.Version{Path: path.Join(origin.Root, folder), Version: v.version}
-			if folder == "compat" {
+	proxy := setUpProxy(t)
+	versions := []struct {
+		version, clientGo string
+		compat            string // the version of the compat module
+		query             string // another name under which the proxy finds the version
+	}{
+		{version: firstRelease.Version, clientGo: "v0.36.0", compat: "v0.25.100", query: "v0.1"},
+		{version: earlyCommit.Version, clientGo: "v0.37.0", compat: earlyCommit.Version, query: "aaaaaaa"},
+		{version: latestRelease.Version, clientGo: "v0.37.0", compat: "v0.25.200", query: "v0.2"},
+		{version: headOfMain.Version, clientGo: "v0.37.0", compat: headOfMain.Version, query: "main"},
+	}
+	for i, v := range versions {
+		committed := time.Date(2026, time.Month(i+1), 1, 0, 0, 0, 0, time.UTC)
+		mutualVersion := v.version
+		if module.IsPseudoVersion(v.version) {
+			mutualVersion = untagged
+		}
+
+		for subdir, content := range wherryModules(v.version, mutualVersion, v.clientGo) {
+			m := module.Version{Path: path.Join(origin.Root, subdir), Version: v.version}
+			if subdir == "compat" {
 				m.Version = v.compat
 			}
-			serve(t, proxy, m, time.Date(2026, time.Month(i+1), 1, 0, 0, 0, 0, time.UTC), content)
-			versions := versionsDir(t, proxy, m.Path)
-			write(t, versions, files{v.alias + ".info": read(t, versions)[m.Version+".info"], "list": "v0.1.0\nv0.2.0\n"})
+			addToProxyAt(t, proxy, m, committed, content)
+
+			dir := versionsDir(t, proxy, m.Path)
+			info := readFiles(t, dir)[m.Version+".info"]
+			writeFiles(t, dir, files{v.query + ".info": info, "list": "v0.1.0\nv0.2.0\n"})
 		}
 	}
 	return proxy
 }
 
-// workingTree writes a checkout whose packages have the comment name. With a date, it has a commit of that day.
-func workingTree(t *testing.T, name, date string) origin.Origin {
+// newClone writes an unpublished checkout of Wherry with this label, and without git history.
+func newClone(t *testing.T, label string) origin.Origin {
 	t.Helper()
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	must(t, err)
-	fillTree(t, dir, name)
-	if date != "" {
-		t.Setenv("GIT_COMMITTER_DATE", date+"T00:00:00Z")
-		t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
-		for _, args := range []string{"init", "-c user.name=test -c user.email=test@example.com commit --allow-empty --message=test"} {
-			_, err := tool.Run(t.Context(), dir, "git", strings.Fields(args)...)
-			must(t, err)
-		}
-	}
+	writeWherrySource(t, dir, label)
 	return origin.Origin{Checkout: dir}
+}
+
+// newGitClone is like newClone, but the checkout has one commit with the given date.
+func newGitClone(t *testing.T, label, date string) origin.Origin {
+	t.Helper()
+	clone := newClone(t, label)
+	t.Setenv("GIT_COMMITTER_DATE", date+"T00:00:00Z")
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	runGit(t, clone.Checkout, "init")
+	runGit(t, clone.Checkout, "-c user.name=test -c user.email=test@example.com commit --allow-empty --message=test")
+	return clone
+}
+
+func runGit(t *testing.T, dir, args string) string {
+	t.Helper()
+	output, err := tool.Run(t.Context(), dir, "git", strings.Fields(args)...)
+	must(t, err)
+	return output
 }
 
 // releaseRecord is the file in which a checkout records its latest release.
@@ -84,71 +129,95 @@ const releaseRecord = "test/envtest/program/release.json"
 // releasedAt gives a checkout the record of a release whose binaries are served from address.
 func releasedAt(t *testing.T, clone origin.Origin, address string) origin.Origin {
 	t.Helper()
-	write(t, clone.Checkout, files{releaseRecord: fmt.Sprintf(`{"address": %q, "tag": "v0.2.0"}`, address)})
+	writeFiles(t, clone.Checkout, files{releaseRecord: fmt.Sprintf(`{"address": %q, "tag": "v0.2.0"}`, address)})
 	return clone
 }
 
-// publishedTree is like workingTree, but for a Wherry that has been published at its module path.
-func publishedTree(t *testing.T, name string) origin.Origin {
+// newPublishedClone is like newClone, for a Wherry that has been published at its module path.
+func newPublishedClone(t *testing.T, name string) origin.Origin {
 	t.Helper()
-	return releasedAt(t, workingTree(t, name, ""), "https://"+origin.Root+"/releases/download")
+	return releasedAt(t, newClone(t, name), "https://"+origin.Root+"/releases/download")
 }
 
-func fillTree(t *testing.T, dir, name string) {
+func writeWherrySource(t *testing.T, dir, label string) {
 	t.Helper()
-	for folder, content := range wherryModules(name, untagged, "v0.37.0") {
-		write(t, filepath.Join(dir, folder), content)
+	for subdir, content := range wherryModules(label, untagged, "v0.37.0") {
+		writeFiles(t, filepath.Join(dir, subdir), content)
 	}
-	write(t, dir, files{releaseRecord: "{}\n"})
+	writeFiles(t, dir, files{releaseRecord: "{}\n"})
 }
 
 // importsAll is a program that imports all modules of Wherry.
-const importsAll = `package main; import (_ "k8s.io/client-go"; _ "` + origin.Root + `"; _ "` + origin.Test + `"; _ "` + origin.ControllerRuntime + `"); func main() {}`
+const importsAll = `package main
+import _ "k8s.io/client-go"
+import _ "` + origin.Root + `"
+import _ "` + origin.Test + `"
+import _ "` + origin.ControllerRuntime + `"
+func main() {}`
 
-// newProject writes the go.mod of wherry new, and a program.
-func newProject(t *testing.T, dir string, from origin.Origin) string {
+func baseGoMod(dir string) string {
+	return "module example.com/" + filepath.Base(dir) + "\ngo 1.26.0\n" +
+		"require " + origin.ControllerRuntime + " v0.24.1\n"
+}
+
+// newProject writes a program that uses the given Wherry, with a go.mod like that of "wherry new".
+func newProject(t *testing.T, dir string, wherry origin.Origin) string {
 	t.Helper()
-	write(t, dir, files{"go.mod": "module example.com/" + filepath.Base(dir) + "\ngo 1.26.0\nrequire " + origin.ControllerRuntime + " v0.24.1\n", "main.go": importsAll})
-	must(t, from.PinFile(dir))
+	writeFiles(t, dir, files{"go.mod": baseGoMod(dir), "main.go": importsAll})
+	must(t, wherry.PinFile(dir))
 	_, err := tool.Run(t.Context(), dir, "go", "mod", "tidy")
 	must(t, err)
 	return dir
 }
 
-// formerProject writes the go.mod of a released command, whose replace lines are for all versions, and a program.
-func formerProject(t *testing.T, dir string, from origin.Origin) string {
+// newLegacyProject is like newProject, with the go.mod of early releases, whose replace directives
+// apply to all versions.
+func newLegacyProject(t *testing.T, dir string, wherry origin.Origin) string {
 	t.Helper()
-	mod := "module example.com/" + filepath.Base(dir) + "\ngo 1.26.0\nrequire " + origin.ControllerRuntime + " v0.24.1\n"
-	for folder, replaced := range map[string]string{".": origin.Root, "test": origin.Test, "compat": origin.ControllerRuntime} {
-		required, by := from.Version, path.Join(origin.Root, folder)+" "+from.Version
-		if from.Checkout != "" {
-			required, by = "v0.1.0", filepath.Join(from.Checkout, folder)
+	goMod := baseGoMod(dir)
+	modulePaths := map[string]string{".": origin.Root, "test": origin.Test, "compat": origin.ControllerRuntime}
+	for subdir, modulePath := range modulePaths {
+		version, replacement := wherry.Version, path.Join(origin.Root, subdir)+" "+wherry.Version
+		if wherry.Checkout != "" {
+			version, replacement = "v0.1.0", filepath.Join(wherry.Checkout, subdir)
 		}
-		if mod += "replace " + replaced + " => " + by + "\n"; folder != "compat" {
-			mod += "require " + replaced + " " + required + "\n"
+		goMod += "replace " + modulePath + " => " + replacement + "\n"
+		if modulePath != origin.ControllerRuntime {
+			goMod += "require " + modulePath + " " + version + "\n"
 		}
 	}
-	_, err := tool.Run(t.Context(), write(t, dir, files{"go.mod": mod, "main.go": importsAll}), "go", "mod", "tidy")
+
+	writeFiles(t, dir, files{"go.mod": goMod, "main.go": importsAll})
+	_, err := tool.Run(t.Context(), dir, "go", "mod", "tidy")
 	must(t, err)
 	return dir
 }
 
-// wantCode checks which Wherry a build in dir takes each of the packages from. Without packages, it checks all modules.
-func wantCode(t *testing.T, dir, want string, packages ...string) {
+// wantBuiltFrom checks that a build in dir takes the packages from the stub with this label. By
+// default, it checks all three modules of Wherry.
+func wantBuiltFrom(t *testing.T, dir, label string, packages ...string) {
 	t.Helper()
 	if len(packages) == 0 {
 		packages = []string{origin.Root, origin.Test, origin.ControllerRuntime}
 	}
-	if got := goIn(t, dir, "list -f {{.Doc}} "+strings.Join(packages, " ")); got+"\n" != strings.Repeat(want+"\n", len(packages)) {
-		t.Errorf("%v are from\n%s\nwant %s:\n%s", packages, got, want, read(t, dir)["go.mod"])
+	comments := runGo(t, dir, "list -f {{.Doc}} "+strings.Join(packages, " "))
+	got, want := strings.Split(comments, "\n"), slices.Repeat([]string{label}, len(packages))
+	if !slices.Equal(got, want) {
+		t.Errorf("%v come from %q, want %q; go.mod:\n%s", packages, got, want, readGoMod(t, dir))
 	}
 }
 
+// noVersion is the query of "wherry upgrade" without an argument. It selects the clone that the
+// command was built from, or else the latest release.
+const noVersion = ""
+
+// mustUpgrade runs "wherry upgrade query" with a command that was built from the given Wherry, and
+// returns its output.
 func mustUpgrade(t *testing.T, command origin.Origin, dir, query string) string {
 	t.Helper()
-	var said strings.Builder
-	if err := Upgrade(t.Context(), &said, command, dir, query); err != nil {
-		t.Fatalf("%v\n%s", err, &said)
+	var output strings.Builder
+	if err := Upgrade(t.Context(), &output, command, dir, query); err != nil {
+		t.Fatalf("%v\n%s", err, &output)
 	}
-	return said.String()
+	return output.String()
 }

@@ -6,84 +6,116 @@ package migrate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"testing"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// importingScaffold writes a file that imports one more module.
-type importingScaffold struct {
+// fakeScaffold is a Scaffold that writes one file, which imports a module that the project lacks.
+type fakeScaffold struct {
 	t         *testing.T
 	dir       string
-	conflict  error
-	generated bool
+	writeErr  error // returned after the file is written, as for a merge conflict
+	generated bool  // whether Generate was called
 }
 
-func (s *importingScaffold) Dir() string { return s.dir }
+func (s *fakeScaffold) Dir() string { return s.dir }
 
-func (s *importingScaffold) Write(context.Context) error {
-	write(s.t, s.dir, files{"scaffold.go": `package main; import _ "example.com/unused"`})
-	return s.conflict
+func (s *fakeScaffold) Write(context.Context) error {
+	writeFiles(s.t, s.dir, fileImporting("example.com/unused"))
+	return s.writeErr
 }
 
-func (s *importingScaffold) Generate(context.Context) error {
+func (s *fakeScaffold) Generate(context.Context) error {
 	s.generated = true
 	return nil
 }
 
+// A command's scaffold fits only the Wherry that the command was built from. If the project would
+// not end up with that version, nothing is changed.
 func TestScaffoldIsWrittenOnlyWithItsWherry(t *testing.T) {
-	publishWherry(t)
-	for _, c := range []struct {
-		has, command origin.Origin
-		query, want  string
+	setUpProxyWithWherry(t)
+	tests := map[string]struct {
+		project, command origin.Origin
+		query, wantErr   string
 	}{
-		{firstRelease, firstRelease, "", "Wherry v0.2.0, install that version of the wherry command"},
-		{firstRelease, latestRelease, "v0.1.0", "Wherry v0.1.0, install that version of the wherry command"},
-		{firstRelease, latestRelease, "v0.9.0", "nothing was changed"},
-		{headOfMain, latestRelease, "", "install a newer command"},
-		{firstRelease, origin.Origin{Checkout: t.TempDir()}, "", "nothing was changed"}, // its modules are missing
-	} {
-		dir := newProject(t, t.TempDir(), c.has)
-		before := read(t, dir)
-		err := UpgradeScaffold(t.Context(), io.Discard, c.command, c.query, &importingScaffold{t: t, dir: dir})
-		contains(t, fmt.Sprint(err), c.want)
-		unchanged(t, dir, before)
+		"command is older than the latest release": {
+			project: firstRelease, command: firstRelease,
+			wantErr: "Wherry v0.2.0, install that version of the wherry command",
+		},
+		"command is newer than the requested version": {
+			project: firstRelease, command: latestRelease, query: "v0.1.0",
+			wantErr: "Wherry v0.1.0, install that version of the wherry command",
+		},
+		"requested version does not exist": {
+			project: firstRelease, command: latestRelease, query: "v0.9.0",
+			wantErr: "nothing was changed",
+		},
+		"project is newer than the command": {
+			project: headOfMain, command: latestRelease,
+			wantErr: "install a newer command",
+		},
+		"checkout of the command is empty": {
+			project: firstRelease, command: origin.Origin{Checkout: t.TempDir()},
+			wantErr: "nothing was changed",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			dir := newProject(t, t.TempDir(), tc.project)
+			before := readFiles(t, dir)
+
+			err := UpgradeScaffold(t.Context(), io.Discard, tc.command, tc.query, &fakeScaffold{t: t, dir: dir})
+
+			wantErrorContains(t, err, tc.wantErr)
+			wantUnchanged(t, dir, before)
+		})
 	}
 }
 
 func TestImportsOfTheScaffoldAreVendored(t *testing.T) {
-	publishWherry(t)
-	s := &importingScaffold{t: t, dir: newProject(t, t.TempDir(), firstRelease)}
-	goIn(t, s.dir, "mod vendor")
-	must(t, UpgradeScaffold(t.Context(), io.Discard, headOfMain, "main", s))
-	wantCode(t, s.dir, headOfMain.Version)
-	goIn(t, s.dir, "list -mod=vendor example.com/unused")
-	if !s.generated {
-		t.Error("nothing was generated")
+	setUpProxyWithWherry(t)
+	dir := newProject(t, t.TempDir(), firstRelease)
+	runGo(t, dir, "mod vendor")
+	scaffold := &fakeScaffold{t: t, dir: dir}
+
+	must(t, UpgradeScaffold(t.Context(), io.Discard, headOfMain, "main", scaffold))
+
+	wantBuiltFrom(t, dir, headOfMain.Version)
+	runGo(t, dir, "list -mod=vendor example.com/unused") // fails unless it is vendored
+	if !scaffold.generated {
+		t.Error("Generate was not called")
 	}
 }
 
 func TestConflictLeavesTheModulesUpgraded(t *testing.T) {
-	publishWherry(t)
-	s := &importingScaffold{t: t, dir: newProject(t, t.TempDir(), firstRelease), conflict: errors.New("conflict")}
-	err := UpgradeScaffold(t.Context(), io.Discard, latestRelease, "", s)
-	if !errors.Is(err, s.conflict) || s.generated {
-		t.Errorf("got %v, and generated is %t", err, s.generated)
+	setUpProxyWithWherry(t)
+	dir := newProject(t, t.TempDir(), firstRelease)
+	scaffold := &fakeScaffold{t: t, dir: dir, writeErr: errors.New("conflict")}
+
+	err := UpgradeScaffold(t.Context(), io.Discard, latestRelease, noVersion, scaffold)
+
+	if !errors.Is(err, scaffold.writeErr) {
+		t.Errorf("UpgradeScaffold() = %v, want %v", err, scaffold.writeErr)
 	}
-	wantCode(t, s.dir, "v0.2.0")
+	if scaffold.generated {
+		t.Error("Generate was called despite the conflict")
+	}
+	wantBuiltFrom(t, dir, latestRelease.Version)
 }
 
+// After a conflict, a vendored project is told to update vendor, and that is enough.
 func TestStepsAfterAConflictUpdateVendor(t *testing.T) {
-	publishWherry(t)
-	s := &importingScaffold{t: t, dir: newProject(t, t.TempDir(), firstRelease), conflict: errors.New("conflict")}
-	goIn(t, s.dir, "mod vendor")
+	setUpProxyWithWherry(t)
+	dir := newProject(t, t.TempDir(), firstRelease)
+	runGo(t, dir, "mod vendor")
+	scaffold := &fakeScaffold{t: t, dir: dir, writeErr: errors.New("conflict")}
 
-	err := UpgradeScaffold(t.Context(), io.Discard, latestRelease, "", s)
-	contains(t, fmt.Sprint(err), "go mod vendor")
+	err := UpgradeScaffold(t.Context(), io.Discard, latestRelease, noVersion, scaffold)
+	wantErrorContains(t, err, "go mod vendor")
 
-	goIn(t, s.dir, "mod tidy")
-	goIn(t, s.dir, "mod vendor")
-	goIn(t, s.dir, "list -mod=vendor -deps .")
+	runGo(t, dir, "mod tidy")
+	runGo(t, dir, "mod vendor")
+	runGo(t, dir, "list -mod=vendor -deps .") // fails if a package is missing
 }

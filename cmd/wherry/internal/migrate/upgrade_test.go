@@ -5,215 +5,296 @@ package migrate
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
-
-	"golang.org/x/mod/module"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
+// The proxy has four versions of Wherry, oldest first: firstRelease (v0.1.0), earlyCommit (aaaaaaa),
+// latestRelease (v0.2.0) and headOfMain. The Origin that Upgrade takes is what the command was built
+// from. With noVersion, the target is the command's clone, or else the latest release.
+
+// An upgrade reports the new versions and the changelog. A second upgrade changes nothing.
 func TestUpgradeSaysWhatChanged(t *testing.T) {
-	publishWherry(t)
+	setUpProxyWithWherry(t)
 	dir := newProject(t, t.TempDir(), firstRelease)
-	goIn(t, dir, "get example.com/unused")
-	said := mustUpgrade(t, firstRelease, write(t, filepath.Join(dir, "docs"), files{"notes": ""}), "")
-	contains(t, said, "uses Wherry v0.2.0 instead of Wherry v0.1.0.", "too:\n  k8s.io/client-go v0.36.0 => v0.37.0\nThe changelog", "It builds.")
-	_, changelog, _ := strings.Cut(said, "The changelog is ")
-	changelog, _, _ = strings.Cut(changelog, ".\n")
-	contains(t, read(t, filepath.Dir(changelog))[filepath.Base(changelog)], "v0.2.0")
-	wantCode(t, dir, "v0.2.0")
-	goIn(t, dir, "mod tidy -diff")
+	runGo(t, dir, "get example.com/unused") // must be tidied away without being reported
+	subdir := writeFiles(t, filepath.Join(dir, "docs"), files{"notes": ""})
 
-	before := read(t, dir)
-	contains(t, mustUpgrade(t, firstRelease, dir, ""), "uses Wherry v0.2.0, as before.")
-	unchanged(t, dir, before)
+	output := mustUpgrade(t, firstRelease, subdir, noVersion)
+
+	wantContains(t, output,
+		"uses Wherry v0.2.0 instead of Wherry v0.1.0.",
+		"too:\n  k8s.io/client-go v0.36.0 => v0.37.0\nThe changelog", // the only other change
+		"It builds.")
+	changelog, err := os.ReadFile(pathAfter(output, "The changelog is "))
+	must(t, err)
+	wantContains(t, string(changelog), "v0.2.0")
+	wantBuiltFrom(t, dir, "v0.2.0")
+	wantTidy(t, dir)
+
+	upgraded := readFiles(t, dir)
+	output = mustUpgrade(t, firstRelease, dir, noVersion)
+	wantContains(t, output, "uses Wherry v0.2.0, as before.")
+	wantUnchanged(t, dir, upgraded)
 }
 
+// One project moves between a clone, commits and releases. A step back in time is called a downgrade.
 func TestUpgradeToEachKindOfVersion(t *testing.T) {
-	publishWherry(t)
-	clone := workingTree(t, "clone", "2026-05-01")
-	dir := formerProject(t, t.TempDir(), workingTree(t, "extracted", ""))
-	for _, step := range []struct {
-		query, want string
-		down        bool
+	setUpProxyWithWherry(t)
+	clone := newGitClone(t, "clone", afterHeadOfMain)
+	dir := newLegacyProject(t, t.TempDir(), newClone(t, "extracted"))
+	steps := []struct {
+		query, wantSource string
+		wantDowngrade     bool
 	}{
-		{"", "clone", false},
-		{"main", headOfMain.Version, true},
-		{"aaaaaaa", earlyCommit.Version, true},
-		{"latest", "v0.2.0", false},
-		{"v0.1.0", "v0.1.0", true},
-		{"main", headOfMain.Version, false},
-		{"", "clone", false},
-	} {
-		if said := mustUpgrade(t, clone, dir, step.query); strings.Contains(said, "downgrade") != step.down {
-			t.Errorf("%+v:\n%s", step, said)
+		{query: noVersion, wantSource: "clone"},
+		{query: "main", wantSource: headOfMain.Version, wantDowngrade: true},
+		{query: "aaaaaaa", wantSource: earlyCommit.Version, wantDowngrade: true},
+		{query: "latest", wantSource: "v0.2.0"},
+		{query: "v0.1.0", wantSource: "v0.1.0", wantDowngrade: true},
+		{query: "main", wantSource: headOfMain.Version},
+		{query: noVersion, wantSource: "clone"},
+	}
+	for _, step := range steps {
+		output := mustUpgrade(t, clone, dir, step.query)
+
+		if got := strings.Contains(output, "downgrade"); got != step.wantDowngrade {
+			t.Errorf("upgrade %q: downgrade = %t, want %t:\n%s", step.query, got, step.wantDowngrade, output)
 		}
-		wantCode(t, dir, step.want)
-		goIn(t, dir, "mod tidy -diff")
-		goIn(t, dir, "list -m all")
+		wantBuiltFrom(t, dir, step.wantSource)
+		wantTidy(t, dir)
+		runGo(t, dir, "list -m all") // fails if a required version does not exist
 	}
 }
 
+// Without a version, Upgrade never downgrades, but says how to. Pin does downgrade, with a warning.
 func TestOnlyPinGoesDownUnaskedAndSaysSo(t *testing.T) {
-	publishWherry(t)
-	older, newer := workingTree(t, "older", "2026-02-15"), workingTree(t, "newer", "2026-05-01")
-	for _, c := range []struct {
-		has, command   origin.Origin
-		insist, pinned string
+	setUpProxyWithWherry(t)
+	older := newGitClone(t, "older", beforeLatestRelease)
+	newer := newGitClone(t, "newer", afterHeadOfMain)
+	tests := map[string]struct {
+		project, command       origin.Origin
+		wantAdvice, wantPinned string
 	}{
-		{headOfMain, firstRelease, "wherry upgrade v0.2.0", "v0.1.0"},
-		{newer, latestRelease, "wherry upgrade v0.2.0", "v0.2.0"},
-		{latestRelease, older, "wherry pin", "older"},
-		{newer, older, "wherry pin", "older"},
-	} {
-		dir := newProject(t, t.TempDir(), c.has)
-		before := read(t, dir)
-		contains(t, mustUpgrade(t, c.command, dir, ""), "Nothing was changed", "To downgrade: "+c.insist)
-		unchanged(t, dir, before)
-		var said strings.Builder
-		must(t, Pin(t.Context(), &said, c.command, dir))
-		contains(t, said.String(), "instead of Wherry "+c.has.String(), "This is a downgrade.")
-		wantCode(t, dir, c.pinned)
+		"commit to release": {project: headOfMain, command: firstRelease, wantAdvice: "upgrade v0.2.0", wantPinned: "v0.1.0"},
+		"clone to release":  {project: newer, command: latestRelease, wantAdvice: "upgrade v0.2.0", wantPinned: "v0.2.0"},
+		"release to clone":  {project: latestRelease, command: older, wantAdvice: "pin", wantPinned: "older"},
+		"clone to clone":    {project: newer, command: older, wantAdvice: "pin", wantPinned: "older"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			dir := newProject(t, t.TempDir(), tc.project)
+			before := readFiles(t, dir)
+
+			output := mustUpgrade(t, tc.command, dir, noVersion)
+			wantContains(t, output, "Nothing was changed", "To downgrade: wherry "+tc.wantAdvice)
+			wantUnchanged(t, dir, before)
+
+			output = mustPin(t, tc.command, dir)
+			wantContains(t, output, "instead of Wherry "+tc.project.String(), "This is a downgrade.")
+			wantBuiltFrom(t, dir, tc.wantPinned)
+		})
 	}
 }
 
+// The replace directives for a published Wherry must not silently override "go get".
 func TestGoGetChangesTheCode(t *testing.T) {
-	publishWherry(t)
-	clone := publishedTree(t, "clone")
-	upgraded := func(t *testing.T, dir string, to origin.Origin) string {
-		mustUpgrade(t, to, formerProject(t, dir, earlyCommit), to.Version)
-		return dir
-	}
+	setUpProxyWithWherry(t)
+	clone := newPublishedClone(t, "clone")
+
 	for _, from := range []origin.Origin{firstRelease, earlyCommit, clone} {
-		for _, write := range []func(*testing.T, string, origin.Origin) string{newProject, upgraded} {
-			dir := write(t, t.TempDir(), from)
-			goIn(t, dir, "get "+origin.Root+"@v0.2.0")
-			wantCode(t, dir, "v0.2.0", origin.Root)
-			wantCode(t, dir, cmp.Or(from.Version, "clone"), origin.Test, origin.ControllerRuntime)
-			contains(t, mustUpgrade(t, firstRelease, dir, ""), "now uses Wherry v0.2.0 for all Wherry modules.")
-			wantCode(t, dir, "v0.2.0")
-		}
+		label := cmp.Or(from.Version, "clone")
+		t.Run("root module alone from "+label, func(t *testing.T) {
+			fresh := newProject(t, t.TempDir(), from)
+			upgraded := newLegacyProject(t, t.TempDir(), earlyCommit)
+			mustUpgrade(t, from, upgraded, from.Version)
+
+			for _, dir := range []string{fresh, upgraded} {
+				runGo(t, dir, "get "+origin.Root+"@v0.2.0")
+				wantBuiltFrom(t, dir, "v0.2.0", origin.Root)
+				wantBuiltFrom(t, dir, label, origin.Test, origin.ControllerRuntime)
+
+				// An upgrade moves the other two modules.
+				output := mustUpgrade(t, firstRelease, dir, noVersion)
+				wantContains(t, output, "now uses Wherry v0.2.0 for all Wherry modules.")
+				wantBuiltFrom(t, dir, "v0.2.0")
+			}
+		})
 	}
+
 	for _, from := range []origin.Origin{earlyCommit, clone} {
-		for args, want := range map[string]string{origin.Root + "@main " + origin.Test + "@main": headOfMain.Version, origin.Test + "@v0.2.0": "v0.2.0"} {
-			dir := newProject(t, t.TempDir(), from)
-			goIn(t, dir, "get "+args)
-			goIn(t, dir, "mod tidy")
-			wantCode(t, dir, want, origin.Root, origin.Test)
-		}
+		t.Run("root and test modules from "+cmp.Or(from.Version, "clone"), func(t *testing.T) {
+			for _, tc := range []struct{ goGet, wantSource string }{
+				{goGet: origin.Root + "@main " + origin.Test + "@main", wantSource: headOfMain.Version},
+				{goGet: origin.Test + "@v0.2.0", wantSource: "v0.2.0"}, // requires the root module
+			} {
+				dir := newProject(t, t.TempDir(), from)
+
+				runGo(t, dir, "get "+tc.goGet)
+				runGo(t, dir, "mod tidy")
+
+				wantBuiltFrom(t, dir, tc.wantSource, origin.Root, origin.Test)
+			}
+		})
 	}
 }
 
+// If the proxy has no Wherry, only an upgrade to the command's clone works.
 func TestUpgradeWhileUnpublished(t *testing.T) {
-	publish(t)
-	dir, clone := formerProject(t, t.TempDir(), workingTree(t, "former", "")), workingTree(t, "clone", "")
-	before := read(t, dir)
-	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, clone, dir, "latest")), "nothing was changed", "omit VERSION")
-	unchanged(t, dir, before)
+	setUpProxy(t)
+	dir := newLegacyProject(t, t.TempDir(), newClone(t, "former"))
+	clone := newClone(t, "clone")
+	before := readFiles(t, dir)
 
-	// A library of the project requires a version that does not exist.
-	write(t, dir, files{
-		"api/go.mod": "module example.com/api\ngo 1.26.0\nrequire " + origin.Root + " v0.1.0\n", "api/x.go": "package x",
-		"api.go": `package main; import _ "example.com/api"`,
+	err := Upgrade(t.Context(), io.Discard, clone, dir, "latest")
+	wantErrorContains(t, err, "nothing was changed", "omit VERSION")
+	wantUnchanged(t, dir, before)
+
+	// It works even if a library of the project requires a version that does not exist.
+	writeFiles(t, dir, files{
+		"api/go.mod": "module example.com/api\ngo 1.26.0\nrequire " + origin.Root + " v0.1.0\n",
+		"api/x.go":   "package x",
+		"api.go":     `package main; import _ "example.com/api"`,
 	})
-	goIn(t, dir, "mod edit -replace example.com/api=./api")
-	mustUpgrade(t, clone, dir, "")
-	wantCode(t, dir, "clone")
-	goIn(t, dir, "mod tidy -diff")
+	runGo(t, dir, "mod edit -replace example.com/api=./api")
+	mustUpgrade(t, clone, dir, noVersion)
+	wantBuiltFrom(t, dir, "clone")
+	wantTidy(t, dir)
 }
 
 func TestFailedUpgradeChangesNothing(t *testing.T) {
-	proxy := publishWherry(t)
-	serve(t, proxy, module.Version{Path: "example.com/modern", Version: "v1.0.0"}, time.Time{}, files{
-		"go.mod": "module example.com/modern\ngo 1.26.0\nrequire " + origin.Root + " v0.2.0\n", "x.go": "package x",
+	proxy := setUpProxyWithWherry(t)
+	addToProxy(t, proxy, "example.com/modern@v1.0.0", files{
+		"go.mod": "module example.com/modern\ngo 1.26.0\nrequire " + origin.Root + " v0.2.0\n",
+		"x.go":   "package x",
 	})
+	// Break the download of main.
 	must(t, os.Remove(filepath.Join(versionsDir(t, proxy, origin.Test), headOfMain.Version+".zip")))
-	for _, c := range []struct{ query, imports, want string }{
-		{"v0.9.0", "fmt", "VERSION is a published release"},
-		{"../project", "fmt", "VERSION is a published release"},
-		{"main", "fmt", "download " + origin.Test},
-		{"", "example.com/nowhere", "go mod tidy"},
-		{"v0.1.0", "example.com/modern", "requires Wherry v0.2.0"},
-	} {
-		dir := newProject(t, t.TempDir(), earlyCommit)
-		goIn(t, dir, "mod vendor")
-		before := read(t, write(t, dir, files{"x.go": fmt.Sprintf("package main; import _ %q", c.imports)}))
-		contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, firstRelease, dir, c.query)), "nothing was changed", c.want)
-		unchanged(t, dir, before)
+
+	tests := map[string]struct{ query, imports, wantErr string }{
+		"unknown version": {query: "v0.9.0", imports: "fmt", wantErr: "VERSION is a published release"},
+		"path as version": {query: "../project", imports: "fmt", wantErr: "VERSION is a published release"},
+		"failed download": {query: "main", imports: "fmt", wantErr: "download " + origin.Test},
+		"unknown import":  {query: noVersion, imports: "example.com/nowhere", wantErr: "go mod tidy"},
+		"newer library":   {query: "v0.1.0", imports: "example.com/modern", wantErr: "requires Wherry v0.2.0"},
 	}
-	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, firstRelease, t.TempDir(), "")), "not inside a Go module")
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			dir := newProject(t, t.TempDir(), earlyCommit)
+			runGo(t, dir, "mod vendor")
+			writeFiles(t, dir, fileImporting(tc.imports))
+			before := readFiles(t, dir)
+
+			err := Upgrade(t.Context(), io.Discard, firstRelease, dir, tc.query)
+
+			wantErrorContains(t, err, "nothing was changed", tc.wantErr)
+			wantUnchanged(t, dir, before)
+		})
+	}
+
+	t.Run("no module", func(t *testing.T) {
+		err := Upgrade(t.Context(), io.Discard, firstRelease, t.TempDir(), noVersion)
+		wantErrorContains(t, err, "not inside a Go module")
+	})
 }
 
+// If a library needs the old client-go, the upgrade stays, and the user is told how to go on or back.
 func TestUpgradeThatDoesNotCompile(t *testing.T) {
-	publishWherry(t)
-	dir := newProject(t, write(t, t.TempDir(), files{"stale.go": `package main; import _ "example.com/stale"`}), firstRelease)
-	var said strings.Builder
-	contains(t, fmt.Sprint(Upgrade(t.Context(), &said, firstRelease, dir, "")), "does not build yet", "To go back: ")
-	contains(t, said.String(), "undefined: c.V36", "go get example.com/stale@latest")
-	wantCode(t, dir, "v0.2.0")
+	setUpProxyWithWherry(t)
+	dir := t.TempDir()
+	writeFiles(t, dir, fileImporting("example.com/stale"))
+	newProject(t, dir, firstRelease)
+
+	var output strings.Builder
+	err := Upgrade(t.Context(), &output, firstRelease, dir, noVersion)
+
+	wantErrorContains(t, err, "does not build yet", "To go back: ")
+	wantContains(t, output.String(), "undefined: c.V36", "go get example.com/stale@latest")
+	wantBuiltFrom(t, dir, "v0.2.0")
 }
 
+// An upgrade regenerates vendor, and keeps a copy of the old one only if it may have manual edits.
 func TestUpgradeOfVendor(t *testing.T) {
-	publishWherry(t)
-	dir, clone := newProject(t, t.TempDir(), firstRelease), workingTree(t, "clone", "")
-	goIn(t, dir, "mod vendor")
-	if said := mustUpgrade(t, clone, dir, ""); strings.Contains(said, "It is kept") {
-		t.Error(said)
-	}
-	wantCode(t, dir, "clone")
+	setUpProxyWithWherry(t)
+	dir, clone := newProject(t, t.TempDir(), firstRelease), newClone(t, "clone")
+	runGo(t, dir, "mod vendor")
 
-	// After git pull, go.mod stays the same.
-	fillTree(t, clone.Checkout, "pulled")
-	_, aside, _ := strings.Cut(mustUpgrade(t, clone, write(t, dir, files{"vendor/k8s.io/client-go/x.go": "package x // patched"}), ""), "It is kept as ")
-	aside, _, _ = strings.Cut(aside, ".\n")
-	contains(t, read(t, aside)["k8s.io/client-go/x.go"], "patched")
-	wantCode(t, dir, "pulled")
+	output := mustUpgrade(t, clone, dir, noVersion)
+	wantNotContains(t, output, "It is kept")
+	wantBuiltFrom(t, dir, "clone")
+
+	// Simulate a git pull, which leaves go.mod the same, and a manual edit.
+	writeWherrySource(t, clone.Checkout, "pulled")
+	writeFiles(t, dir, files{"vendor/k8s.io/client-go/x.go": "package x // patched"})
+
+	output = mustUpgrade(t, clone, dir, noVersion)
+	keptVendor := readFiles(t, pathAfter(output, "It is kept as "))
+	wantContains(t, keptVendor["k8s.io/client-go/x.go"], "patched")
+	wantBuiltFrom(t, dir, "pulled")
 }
 
+// The modules of a workspace are upgraded together or not at all.
 func TestUpgradeOfWorkspace(t *testing.T) {
-	publish(t)
-	top, former, clone := t.TempDir(), workingTree(t, "former", ""), workingTree(t, "clone", "")
-	dir, other := formerProject(t, filepath.Join(top, "one"), former), formerProject(t, filepath.Join(top, "other"), former)
-	goIn(t, top, "work init one other")
-	goIn(t, top, "work vendor")
+	setUpProxy(t)
+	root, former, clone := t.TempDir(), newClone(t, "former"), newClone(t, "clone")
+	one := newLegacyProject(t, filepath.Join(root, "one"), former)
+	other := newLegacyProject(t, filepath.Join(root, "other"), former)
+	runGo(t, root, "work init one other")
+	runGo(t, root, "work vendor")
 
-	broken := files{"main.go": "package main; import _ \"example.com/nowhere\""}
-	before := read(t, filepath.Dir(write(t, dir, broken)))
-	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, clone, dir, "")), "nothing was changed")
-	unchanged(t, top, before)
+	// A failure in one module leaves both unchanged.
+	writeFiles(t, one, files{"main.go": `package main; import _ "example.com/nowhere"`})
+	before := readFiles(t, root)
+	err := Upgrade(t.Context(), io.Discard, clone, one, noVersion)
+	wantErrorContains(t, err, "nothing was changed")
+	wantUnchanged(t, root, before)
 
-	contains(t, mustUpgrade(t, clone, write(t, dir, files{"main.go": importsAll}), ""), other+" is in the same workspace", "It builds.")
-	wantCode(t, dir, "clone")
-	must(t, os.RemoveAll(filepath.Join(top, "vendor")))
-	goIn(t, top, "work edit -replace "+origin.Root+"="+former.Checkout)
-	contains(t, mustUpgrade(t, clone, dir, ""), "this line makes the workspace use "+former.Checkout)
-	must(t, os.Remove(filepath.Join(top, "go.work")))
-	wantCode(t, other, "clone")
+	// Once that is fixed, the upgrade succeeds.
+	writeFiles(t, one, files{"main.go": importsAll})
+	output := mustUpgrade(t, clone, one, noVersion)
+	wantContains(t, output, other+" is in the same workspace", "It builds.")
+	wantBuiltFrom(t, one, "clone")
+
+	// A replace directive in go.work overrides the upgrade, and is reported.
+	must(t, os.RemoveAll(filepath.Join(root, "vendor")))
+	runGo(t, root, "work edit -replace "+origin.Root+"="+former.Checkout)
+	output = mustUpgrade(t, clone, one, noVersion)
+	wantContains(t, output, "this line makes the workspace use "+former.Checkout)
+
+	// The other module uses the new clone even without the workspace.
+	must(t, os.Remove(filepath.Join(root, "go.work")))
+	wantBuiltFrom(t, other, "clone")
 }
 
+// A migration can still be undone after upgrades to a release, a clone and a commit.
 func TestUndoAfterUpgrade(t *testing.T) {
-	publishWherry(t)
-	former, clone := workingTree(t, "former", ""), workingTree(t, "clone", "")
-	for _, first := range []bool{false, true} {
-		dir := operator(t, t.TempDir())
-		before := read(t, dir)
-		if first {
-			firstMigrate(t, former.Checkout, dir)
-			goIn(t, dir, "mod tidy")
-		} else {
-			run(t, former, dir)
-		}
-		for _, step := range []struct{ query, want string }{{"v0.2.0", "v0.2.0"}, {"", "clone"}, {"main", headOfMain.Version}} {
-			mustUpgrade(t, clone, dir, step.query)
-			wantCode(t, dir, step.want, origin.Root, origin.ControllerRuntime)
-		}
-		undo(t, dir)
-		unchanged(t, dir, before)
+	setUpProxyWithWherry(t)
+	former, clone := newClone(t, "former"), newClone(t, "clone")
+	for name, byFirstRelease := range map[string]bool{"this release": false, "the first release": true} {
+		t.Run("migrated by "+name, func(t *testing.T) {
+			dir := newOperator(t, t.TempDir())
+			before := readFiles(t, dir)
+			if byFirstRelease {
+				migrateLikeFirstRelease(t, former.Checkout, dir)
+				runGo(t, dir, "mod tidy")
+			} else {
+				mustMigrate(t, former, dir)
+			}
+
+			mustUpgrade(t, clone, dir, "v0.2.0")
+			wantBuiltFrom(t, dir, "v0.2.0", origin.Root, origin.ControllerRuntime)
+			mustUpgrade(t, clone, dir, noVersion)
+			wantBuiltFrom(t, dir, "clone", origin.Root, origin.ControllerRuntime)
+			mustUpgrade(t, clone, dir, "main")
+			wantBuiltFrom(t, dir, headOfMain.Version, origin.Root, origin.ControllerRuntime)
+
+			mustUndo(t, dir)
+			wantUnchanged(t, dir, before)
+		})
 	}
 }
