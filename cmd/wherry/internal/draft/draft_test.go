@@ -12,6 +12,14 @@ import (
 	"testing"
 )
 
+// A Draft collects changes to a project's files in memory, until Flush or Commit writes them. Commit
+// then calls a function, and restores the files if that fails.
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	must(t, os.WriteFile(path, []byte(text), 0o600))
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -27,104 +35,129 @@ func wantFile(t *testing.T, name, want string) {
 	}
 }
 
+// An edit sees plain line feeds. On disk, each line keeps its ending, and a new line gets the more
+// common one.
 func TestLineEndingsStay(t *testing.T) {
-	for before, want := range map[string]string{
-		"a\nb\nc\n":             "a\nnew\nb\nc\n",
-		"a\r\nb\r\nc":           "a\r\nnew\r\nb\r\nc",
-		"\uFEFFa\r\nb\r\nc\r\n": "\uFEFFa\r\nnew\r\nb\r\nc\r\n",
-		"a\r\nb\nc\r\n":         "a\r\nnew\r\nb\nc\r\n",
-		"a\r\nb\nc\n":           "a\r\nnew\nb\nc\n",
-	} {
-		d := New(t.TempDir())
-		must(t, os.WriteFile(d.onDisk("file"), []byte(before), 0o600))
-		text, err := d.Read("file")
-		must(t, err)
-		d.Write("file", text)
-		if len(d.Written()) > 0 {
-			t.Errorf("%q counts as changed by its own text", before)
-		}
-		edited := []byte(strings.Replace(string(text), "a\n", "a\nnew\n", 1))
-		d.Write("file", edited)
-		d.Write("copy", edited)
-		d.SaveLike("copy", "file")
-		must(t, d.Flush())
-		wantFile(t, d.onDisk("file"), want)
-		wantFile(t, d.onDisk("copy"), want)
+	tests := map[string]struct{ before, want string }{
+		"LF":              {before: "a\nb\nc\n", want: "a\nnew\nb\nc\n"},
+		"CRLF":            {before: "a\r\nb\r\nc", want: "a\r\nnew\r\nb\r\nc"},
+		"byte order mark": {before: "\uFEFFa\r\nb\r\nc\r\n", want: "\uFEFFa\r\nnew\r\nb\r\nc\r\n"},
+		"mostly CRLF":     {before: "a\r\nb\nc\r\n", want: "a\r\nnew\r\nb\nc\r\n"},
+		"mostly LF":       {before: "a\r\nb\nc\n", want: "a\r\nnew\nb\nc\n"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			d := New(t.TempDir())
+			writeFile(t, d.onDisk("file"), tc.before)
+			text, err := d.Read("file")
+			must(t, err)
+
+			d.Write("file", text)
+			if got := d.Written(); len(got) > 0 {
+				t.Errorf("Written() = %v after writing the same text back, want nothing", got)
+			}
+
+			edited := []byte(strings.Replace(string(text), "a\n", "a\nnew\n", 1))
+			d.Write("file", edited)
+			d.Write("copy", edited)
+			d.SaveLike("copy", "file") // the copy gets the same line endings
+			must(t, d.Flush())
+
+			wantFile(t, d.onDisk("file"), tc.want)
+			wantFile(t, d.onDisk("copy"), tc.want)
+		})
 	}
 }
 
+// Commit fails if the user has saved a file that the draft is about to edit, create or remove.
 func TestAFileThatIsSavedMeanwhileIsNotOverwritten(t *testing.T) {
-	for _, name := range []string{"old", "new", "removed"} {
-		d := New(t.TempDir())
-		must(t, os.WriteFile(d.onDisk("old"), []byte("before"), 0o600))
-		must(t, os.WriteFile(d.onDisk("removed"), []byte("before"), 0o600))
-		d.Write("old", []byte("drafted"))
-		d.Write("new", []byte("drafted"))
-		d.Remove("removed")
-		must(t, os.WriteFile(d.onDisk(name), []byte("the user's"), 0o600))
-		err := d.Commit(nil, func() error { return nil })
-		if err == nil || !strings.Contains(err.Error(), name+" was modified while") {
-			t.Errorf("got %v", err)
-		}
-		wantFile(t, d.onDisk(name), "the user's")
+	for _, savedFile := range []string{"old", "new", "removed"} {
+		t.Run(savedFile, func(t *testing.T) {
+			d := New(t.TempDir())
+			writeFile(t, d.onDisk("old"), "before")
+			writeFile(t, d.onDisk("removed"), "before")
+			d.Write("old", []byte("drafted"))
+			d.Write("new", []byte("drafted"))
+			d.Remove("removed")
+
+			writeFile(t, d.onDisk(savedFile), "the user's")
+			err := d.Commit(nil, func() error { return nil })
+
+			wantErr := savedFile + " was modified while"
+			if err == nil || !strings.Contains(err.Error(), wantErr) {
+				t.Errorf("Commit() = %v, want an error containing %q", err, wantErr)
+			}
+			wantFile(t, d.onDisk(savedFile), "the user's")
+		})
 	}
 }
 
+// Commit writes through symbolic links, and a rollback restores both the links and their targets.
 func TestLinksStayLinks(t *testing.T) {
 	d, outside := New(t.TempDir()), t.TempDir()
 	target := filepath.Join(outside, "target")
-	must(t, os.WriteFile(target, []byte("before"), 0o600))
-	for name, to := range map[string]string{"edited": target, "removed": target, "folder": outside} {
-		must(t, os.Symlink(to, d.onDisk(name)))
-	}
-	must(t, os.WriteFile(d.onDisk("folder/file"), nil, 0o600))
+	writeFile(t, target, "before")
+	must(t, os.Symlink(target, d.onDisk("edited")))
+	must(t, os.Symlink(target, d.onDisk("removed")))
+	must(t, os.Symlink(outside, d.onDisk("folder")))
+	writeFile(t, d.onDisk("folder/file"), "")
+
 	d.Write("edited", []byte("after"))
 	d.Remove("removed")
 	d.Remove("folder/file")
-	failure := errors.New("failure")
+	finishErr := errors.New("failure")
 	err := d.Commit(nil, func() error {
 		wantFile(t, target, "after")
-		return failure
+		return finishErr
 	})
-	if !errors.Is(err, failure) {
-		t.Errorf("got %v", err)
+
+	if !errors.Is(err, finishErr) {
+		t.Errorf("Commit() = %v, want %v", err, finishErr)
 	}
 	wantFile(t, target, "before")
 	wantFile(t, filepath.Join(outside, "file"), "")
-	for _, name := range []string{"edited", "removed", "folder"} {
-		_, err := os.Readlink(d.onDisk(name))
-		must(t, err)
+	for _, link := range []string{"edited", "removed", "folder"} {
+		if _, err := os.Readlink(d.onDisk(link)); err != nil {
+			t.Errorf("%s is no longer a link: %v", link, err)
+		}
 	}
 }
 
+// A rollback works even if no temporary file can be written, as on a full disk.
 func TestAFileIsPutBackWithoutRoomForACopy(t *testing.T) {
 	d := New(t.TempDir())
-	name := strings.Repeat("x", 255) // too long for a suffix, so no copy can be written
-	must(t, os.WriteFile(d.onDisk(name), []byte("before"), 0o600))
-	err := d.Commit([]string{name}, func() error {
-		must(t, os.WriteFile(d.onDisk(name), []byte("before, and more"), 0o600))
+	generated := strings.Repeat("x", 255) // too long for the suffix of a temporary file
+	writeFile(t, d.onDisk(generated), "before")
+
+	err := d.Commit([]string{generated}, func() error {
+		writeFile(t, d.onDisk(generated), "before, and more")
 		return errors.New("the disk is full")
 	})
+
 	if want := "nothing was changed: the disk is full"; err == nil || err.Error() != want {
-		t.Errorf("got %v, want %s", err, want)
+		t.Errorf("Commit() = %v, want %q", err, want)
 	}
-	wantFile(t, d.onDisk(name), "before")
+	wantFile(t, d.onDisk(generated), "before")
 }
 
+// Walk lists the files as they will be once the draft is written.
 func TestWalkSeesTheDraft(t *testing.T) {
 	d := New(t.TempDir())
-	for _, name := range []string{"a", "gone"} {
-		must(t, os.WriteFile(d.onDisk(name), nil, 0o600))
-	}
+	writeFile(t, d.onDisk("a"), "")
+	writeFile(t, d.onDisk("gone"), "")
 	d.Remove("gone")
 	d.Write("b/c/d", nil)
 	d.Write("skipped/e", nil)
-	got, err := d.Walk(".", func(folder string) bool { return folder == "skipped" })
-	if want := []string{"a", "b/c/d"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %v, %v, want %v", got, err, want)
+
+	got, err := d.Walk(".", func(dir string) bool { return dir == "skipped" })
+
+	must(t, err)
+	if want := []string{"a", "b/c/d"}; !slices.Equal(got, want) {
+		t.Errorf("Walk() = %v, want %v", got, want)
 	}
 }
 
+// Flush must not overwrite a user's file with one of its temporary files.
 func TestAFileWithASimilarNameIsKept(t *testing.T) {
 	d := New(t.TempDir())
 	must(t, os.WriteFile(d.onDisk("Makefile.wherry"), []byte("the user's"), 0o600))

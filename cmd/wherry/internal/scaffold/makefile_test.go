@@ -9,17 +9,24 @@ import (
 	"testing"
 )
 
+// Users read and edit the generated Makefile, so long logic belongs in the scripts in hack/make.
 func TestRecipesAreShort(t *testing.T) {
-	const limit = 15
-	makefile := contents(t, written(t, checkout(t), New{Module: "a.io/a"}))["Makefile"]
+	const maxLines = 15
+	dir := writeProject(t, thisCheckout(t), New{Module: "a.io/a"})
+	makefile := readProject(t, dir)["Makefile"]
 
-	rules := regexp.MustCompile(`(?m)^([\w-]+):.*\n((?:\t.*\n)+)`).FindAllStringSubmatch(makefile, -1)
+	// The groups are a target, and the tab-indented lines below it.
+	rulePattern := regexp.MustCompile(`(?m)^([\w-]+):.*\n((?:\t.*\n)+)`)
+	rules := rulePattern.FindAllStringSubmatch(makefile, -1)
 	if len(rules) < 10 {
-		t.Fatalf("found %d recipes, want at least 10", len(rules))
+		t.Fatalf("found %d recipes, want at least 10: does the pattern still match?", len(rules))
 	}
+
 	for _, rule := range rules {
-		if lines := strings.Count(rule[2], "\n"); lines > limit {
-			t.Errorf("the recipe of %s has %d lines, want at most %d: move its logic into hack/make", rule[1], lines, limit)
+		target, recipe := rule[1], rule[2]
+		if lines := strings.Count(recipe, "\n"); lines > maxLines {
+			t.Errorf("the recipe of %s has %d lines, want at most %d: move its logic into hack/make",
+				target, lines, maxLines)
 		}
 	}
 }

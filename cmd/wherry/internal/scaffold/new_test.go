@@ -30,26 +30,28 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func checkout(t *testing.T) origin.Origin {
+func thisCheckout(t *testing.T) origin.Origin {
 	t.Helper()
 	from, err := origin.Find()
 	must(t, err)
 	return from
 }
 
-// written returns the folder of a new project on which no tool has run.
-func written(t *testing.T, from origin.Origin, n New) string {
+// writeProject writes the templates of "wherry new" without running any tool, and returns the
+// directory.
+func writeProject(t *testing.T, from origin.Origin, options New) string {
 	t.Helper()
-	n.From = from
-	p, err := n.Draft(t.TempDir())
+	options.From = from
+	p, err := options.Draft(t.TempDir())
 	must(t, err)
 	must(t, appendOwnTargets(p.Files))
 	must(t, p.Files.Flush())
 	return p.Files.Dir
 }
 
-// contents returns the files below dir, and its folders with a slash at the end.
-func contents(t *testing.T, dir string) map[string]string {
+// readProject returns the content of each file below dir, without build output and local data. Each
+// directory is an empty entry whose name ends in a slash.
+func readProject(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -71,96 +73,145 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// wantIn checks that a file has a text exactly once.
-func wantIn(t *testing.T, files map[string]string, name, text string) {
+// wantOnceInFile checks that a file has a text exactly once.
+func wantOnceInFile(t *testing.T, files map[string]string, name, text string) {
 	t.Helper()
 	if n := strings.Count(files[name], text); n != 1 {
-		t.Errorf("%s has %q %d times:\n%s", name, text, n, files[name])
+		t.Errorf("%s has %q %d times, want once:\n%s", name, text, n, files[name])
 	}
 }
 
-// TestExample compares examples/operator with a new project. test/release checks what make generate adds.
+// examples/operator must be exactly what the templates produce. Run with -update to rewrite it.
 func TestExample(t *testing.T) {
-	from := checkout(t)
-	dir := filepath.Join(from.Checkout, "examples", "operator")
-	got := contents(t, dir)
-	want := contents(t, written(t, from, New{Module: origin.Root + "/examples/operator", Group: "web.example.com", Kind: "Website", Webhooks: true}))
-	for _, name := range append(draft.Matching(dir, project.Generated), "go.mod", "go.sum") {
-		delete(got, name)
-		delete(want, name)
+	checkout := thisCheckout(t)
+	exampleDir := filepath.Join(checkout.Checkout, "examples", "operator")
+	freshDir := writeProject(t, checkout, New{
+		Module: origin.Root + "/examples/operator", Group: "web.example.com", Kind: "Website", Webhooks: true,
+	})
+	example, fresh := readProject(t, exampleDir), readProject(t, freshDir)
+
+	// Leave out the files that tools write. test/release checks what make generate adds.
+	for _, name := range append(draft.Matching(exampleDir, project.Generated), "go.mod", "go.sum") {
+		delete(example, name)
+		delete(fresh, name)
 	}
-	const header = "hack/boilerplate.go.txt" // the example has the repository's
-	for name, text := range want {
-		text = strings.Replace(text, want[header], got[header], 1)
-		if got[name] != text && *update {
-			must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
-			must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-		} else if got[name] != text {
+
+	const licenseHeader = "hack/boilerplate.go.txt" // the example uses that of this repository
+	for name, text := range fresh {
+		want := strings.Replace(text, fresh[licenseHeader], example[licenseHeader], 1)
+		if example[name] == want {
+			continue
+		}
+		if *update {
+			path := filepath.Join(exampleDir, name)
+			must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+			must(t, os.WriteFile(path, []byte(want), 0o644))
+		} else {
 			t.Errorf("%s differs from its template: change that, and run this test with -update", name)
 		}
 	}
-	for name, text := range got {
-		if text != "" && want[name] == "" {
+
+	for name, text := range example {
+		if text != "" && fresh[name] == "" {
 			t.Errorf("%s is in no template", name)
 		}
 	}
 }
 
-// Each of these packages links all API groups of Kubernetes, which adds about 10 MB.
 func TestExampleLinksOnlyItsAPIGroups(t *testing.T) {
-	linked, err := tool.Run(t.Context(), filepath.Join(checkout(t).Checkout, "examples", "operator"), "go", "list", "-deps", "./cmd")
+	// Each of these packages links all API groups of Kubernetes, which adds about 10 MB.
+	heavyPackage := regexp.MustCompile(`k8s.io/client-go/(kubernetes|applyconfigurations|discovery)\S*`)
+	exampleDir := filepath.Join(thisCheckout(t).Checkout, "examples", "operator")
+
+	dependencies, err := tool.Run(t.Context(), exampleDir, "go", "list", "-deps", "./cmd")
+
 	must(t, err)
-	if found := regexp.MustCompile(`k8s.io/client-go/(kubernetes|applyconfigurations|discovery)\S*`).FindString(linked); found != "" {
+	if found := heavyPackage.FindString(dependencies); found != "" {
 		t.Errorf("the operator links %s", found)
 	}
 }
 
+// A project's names derive from its module, group and kind. No name or license of examples/operator,
+// and no unset template value, ends up in it.
 func TestNames(t *testing.T) {
-	foreign := regexp.MustCompile(`(?i)website|\bweb\.|operator-|examples/operator|<no value>|latest upgrade|Wherry Authors|Apache`)
-	for _, c := range []struct{ module, group, kind, project, crd string }{
-		{"example.com/you/Net_Box/v2", "3.example.org", "IPPool2", "net-box", "3.example.org_ippool2s"},
-		{"box", "acme.io", "Box", "box", "acme.io_boxes"},
-		{"a.io/vault", "my-apps.acme.io", "BackupPolicy", "vault", "my-apps.acme.io_backuppolicies"},
-	} {
-		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, New{Module: c.module, Group: c.group, Kind: c.kind, Webhooks: true}))
-		wantIn(t, files, "config/crd/kustomization.yaml", "- bases/"+c.crd+".yaml")
-		wantIn(t, files, "config/default/kustomization.yaml", "namePrefix: "+c.project+"-\n")
-		wantIn(t, files, "cmd/main.go", `v1alpha1 "`+c.module+`/api/v1alpha1"`)
-		for name, text := range files {
-			if found := foreign.FindString(name + text); found != "" {
-				t.Errorf("%s has %q", name, found)
+	leftover := regexp.MustCompile(
+		`(?i)website|\bweb\.|operator-|examples/operator|<no value>|latest upgrade|Wherry Authors|Apache`)
+	tests := map[string]struct{ module, group, kind, wantProject, wantCRD string }{
+		"major version, underscore and digits": {
+			module: "example.com/you/Net_Box/v2", group: "3.example.org", kind: "IPPool2",
+			wantProject: "net-box", wantCRD: "3.example.org_ippool2s",
+		},
+		"module without a domain": {
+			module: "box", group: "acme.io", kind: "Box",
+			wantProject: "box", wantCRD: "acme.io_boxes",
+		},
+		"group with a hyphen": {
+			module: "a.io/vault", group: "my-apps.acme.io", kind: "BackupPolicy",
+			wantProject: "vault", wantCRD: "my-apps.acme.io_backuppolicies",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			options := New{Module: tc.module, Group: tc.group, Kind: tc.kind, Webhooks: true}
+
+			files := readProject(t, writeProject(t, origin.Origin{Version: "v0.1.0"}, options))
+
+			wantOnceInFile(t, files, "config/crd/kustomization.yaml", "- bases/"+tc.wantCRD+".yaml")
+			wantOnceInFile(t, files, "config/default/kustomization.yaml", "namePrefix: "+tc.wantProject+"-\n")
+			wantOnceInFile(t, files, "cmd/main.go", `v1alpha1 "`+tc.module+`/api/v1alpha1"`)
+			for path, text := range files {
+				if found := leftover.FindString(path + text); found != "" {
+					t.Errorf("%s contains the leftover %q", path, found)
+				}
 			}
-		}
+		})
 	}
 }
 
-// Until Wherry is published, whoever registers its address decides what such a command runs.
+// No generated file suggests a command that downloads Wherry. Until Wherry is published, its module
+// path is a placeholder, and whoever registers it would decide what such a command runs.
 func TestNoTextDownloadsFromThePlaceholder(t *testing.T) {
 	download := regexp.MustCompile(regexp.QuoteMeta(origin.Root) + `\S*@\S+|wherry upgrade (latest|v\d|VERSION)`)
-	for _, n := range []New{{Module: "a.io/a"}, {Module: "a.io/a", Group: "a.io", Kind: "Box", Webhooks: true}} {
-		for name, text := range contents(t, written(t, checkout(t), n)) {
+	for _, options := range []New{
+		{Module: "a.io/a"},
+		{Module: "a.io/a", Group: "a.io", Kind: "Box", Webhooks: true},
+	} {
+		for name, text := range readProject(t, writeProject(t, thisCheckout(t), options)) {
 			if found := download.FindString(text); found != "" {
-				t.Errorf("kind %q: %s has %q", n.Kind, name, found)
+				t.Errorf("kind %q: %s has %q", options.Kind, name, found)
 			}
 		}
 	}
 }
 
+// The sample manifest quotes a kind that YAML would otherwise read as a boolean or as null.
 func TestKindInTheSampleStaysText(t *testing.T) {
 	for _, kind := range []string{"No", "Y", "On", "Null", "True", "Backup"} {
-		files := contents(t, written(t, checkout(t), New{Module: "a.io/a", Group: "a.io", Kind: kind, Version: "v2", ClusterScoped: true}))
-		text, err := yaml.YAMLToJSON([]byte(files["config/samples/a_v2_"+strings.ToLower(kind)+".yaml"]))
-		if err != nil || !strings.Contains(string(text), `"apiVersion":"a.io/v2","kind":"`+kind+`"`) {
-			t.Errorf("the sample of %s is read as %s, %v", kind, text, err)
+		options := New{Module: "a.io/a", Group: "a.io", Kind: kind, Version: "v2", ClusterScoped: true}
+
+		files := readProject(t, writeProject(t, thisCheckout(t), options))
+
+		sample := files["config/samples/a_v2_"+strings.ToLower(kind)+".yaml"]
+		asJSON, err := yaml.YAMLToJSON([]byte(sample))
+		must(t, err)
+		if want := `"apiVersion":"a.io/v2","kind":"` + kind + `"`; !strings.Contains(string(asJSON), want) {
+			t.Errorf("the sample is read as %s, want it to contain %s", asJSON, want)
 		}
-		wantIn(t, files, "api/v2/"+strings.ToLower(kind)+"_types.go", "scope=Cluster")
+		wantOnceInFile(t, files, "api/v2/"+strings.ToLower(kind)+"_types.go", "scope=Cluster")
 	}
 }
 
+// With either scope, a new project has a fault-injection test, and the controller's comment on Ready.
 func TestFirstKindHasTestFaults(t *testing.T) {
-	for clusterScoped, file := range map[bool]string{false: "test/e2e/box_controller_test.go", true: "test/e2e/box_faults_test.go"} {
-		files := contents(t, written(t, checkout(t), New{Module: "a.io/a", Group: "a.io", Kind: "Box", ClusterScoped: clusterScoped}))
-		wantIn(t, files, file, "func TestFaults(")
-		wantIn(t, files, "internal/controller/box_controller.go", "stops there, with Ready=True")
+	for clusterScoped, testFile := range map[bool]string{
+		false: "test/e2e/box_controller_test.go",
+		true:  "test/e2e/box_faults_test.go",
+	} {
+		options := New{Module: "a.io/a", Group: "a.io", Kind: "Box", ClusterScoped: clusterScoped}
+
+		files := readProject(t, writeProject(t, thisCheckout(t), options))
+
+		wantOnceInFile(t, files, testFile, "func TestFaults(")
+		wantOnceInFile(t, files, "internal/controller/box_controller.go", "stops there, with Ready=True")
 	}
 }

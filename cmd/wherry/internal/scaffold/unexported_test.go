@@ -19,7 +19,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// TestTemplatesAcceptUnexportedFields runs the templates that copy or compare the user's types.
+// Some generated code copies or compares the user's API types, and must cope with unexported fields.
+// This test generates that code for such types, and runs the tests of the resulting module.
 func TestTemplatesAcceptUnexportedFields(t *testing.T) {
 	dir := moduleWithUnexportedFields(t)
 
@@ -31,14 +32,18 @@ func TestTemplatesAcceptUnexportedFields(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			output, err := tool.Run(t.Context(), dir, "go", "test", "-vet=off", pkg)
 			if err != nil {
-				t.Errorf("%v\n%s", err, output)
+				t.Errorf("go test %s: %v\n%s", pkg, err, output)
 			}
 		})
 	}
 
+	// The generated test must still notice when an exported field is lost.
 	t.Run("conversion test with a lost field", func(t *testing.T) {
-		t.Setenv("LOSE", "1")
-		output, _ := tool.Command(t.Context(), dir, "go", "test", "-vet=off", "./test/e2e").CombinedOutput() // the text shows the result
+		t.Setenv("LOSE", "1") // makes the fake server in testdata drop spec.color
+		goTest := tool.Command(t.Context(), dir, "go", "test", "-vet=off", "./test/e2e")
+
+		output, _ := goTest.CombinedOutput() // expected to fail
+
 		if want := "sent map[color:red], got map[]"; !strings.Contains(string(output), want) {
 			t.Errorf("want %q in:\n%s", want, output)
 		}
@@ -51,10 +56,13 @@ func moduleWithUnexportedFields(t *testing.T) string {
 	t.Helper()
 	archive, err := txtar.ParseFile("testdata/unexported.txtar")
 	must(t, err)
+
+	// The first file has the types of v1. Those of v2 differ in the name of an unexported field.
 	typesInV2 := bytes.ReplaceAll(archive.Files[0].Data, []byte("v1\n"), []byte("v2\n"))
 	typesInV2 = bytes.ReplaceAll(typesInV2, []byte("onlyInv1"), []byte("onlyInv2"))
 	entries := append(archive.Files, txtar.File{Name: "api/v2/box_types.go", Data: typesInV2})
 
+	// v1 is the conversion hub and has the controller. v2 converts to and from it.
 	for version, templates := range map[string][]string{
 		"v1": {"package", "hub", "controller_plain"},
 		"v2": {"package", "spoke", "copyfields", "spoke_test"},
@@ -69,12 +77,14 @@ func moduleWithUnexportedFields(t *testing.T) string {
 
 	files := draft.New(t.TempDir())
 	for _, entry := range entries {
+		// A name with " @" is a snippet for an existing file, which this module does not need.
 		if isInsertion := strings.Contains(entry.Name, " @"); !isInsertion {
 			files.Write(entry.Name, entry.Data)
 		}
 	}
 
-	root := checkout(t).Checkout
+	// Reuse the example's go.mod, whose replace directives are relative to its directory.
+	root := thisCheckout(t).Checkout
 	absolutePaths := strings.NewReplacer(
 		"../../test", strconv.Quote(filepath.Join(root, "test")),
 		"../../compat", strconv.Quote(filepath.Join(root, "compat")),

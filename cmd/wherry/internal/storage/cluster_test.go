@@ -5,7 +5,6 @@ package storage
 
 import (
 	"bufio"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
@@ -18,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,26 +33,13 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+// This file has the fixture for the migration tests: a real API server, and a CRD for each test.
 
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if err := check(); err == nil || time.Now().After(deadline) {
-			must(t, err)
-			return
-		}
-	}
-}
+var dryRun = []string{metav1.DryRunAll}
 
 type server struct {
 	config      *rest.Config
-	hasMigrator bool
+	hasMigrator bool // whether Kubernetes' storage version migrator runs
 }
 
 // startServer runs the embedded API server until the test ends.
@@ -64,182 +51,327 @@ func startServer(t *testing.T, flags ...string) server {
 		program, err = tool.Run(t.Context(), "../../../../test", "go", "run", "./envtest/build")
 		must(t, err)
 	}
+
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	cmd := exec.CommandContext(t.Context(), program, append(flags, "--storage=memory", "--exit-on-stdin-eof", "--ready-json", "--kubeconfig="+kubeconfig)...)
+	flags = append(flags, "--storage=memory", "--exit-on-stdin-eof", "--ready-json", "--kubeconfig="+kubeconfig)
+	cmd := exec.CommandContext(t.Context(), program, flags...)
 	cmd.Stderr = t.Output()
-	_, inErr := cmd.StdinPipe()
-	out, outErr := cmd.StdoutPipe()
-	must(t, errors.Join(inErr, outErr, cmd.Start()))
+	_, stdinErr := cmd.StdinPipe() // stays open while the test runs
+	stdout, stdoutErr := cmd.StdoutPipe()
+	must(t, errors.Join(stdinErr, stdoutErr, cmd.Start()))
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context kills it
-	_, err := bufio.NewReader(out).ReadString('\n')
+
+	// The server prints one line when it is ready.
+	_, err := bufio.NewReader(stdout).ReadString('\n')
 	must(t, err)
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	must(t, err)
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
-	return server{config, slices.Contains(flags, "--cluster")}
+	return server{config: config, hasMigrator: slices.Contains(flags, "--cluster")}
 }
 
-// A kind is a CRD of one test, in a group of its own. It begins with the stored version v1alpha1, and v1.
-type kind struct {
-	t *testing.T
+// A fixture is one test's CRD for the kind Backup, in an API group that is named after the test.
+type fixture struct {
 	server
-	client dynamic.Interface
-	group  string
-	// conversion is that part of the CRD.
-	conversion string
+	t          *testing.T
+	client     dynamic.Interface
+	group      string
+	crdName    string
+	conversion string // the CRD's spec.conversion, as JSON
 }
 
-func newKind(t *testing.T, s server) *kind {
+// newFixture creates a CRD that stores v1alpha1 and also serves v1.
+func newFixture(t *testing.T, s server) *fixture {
 	t.Helper()
 	group := strings.ToLower(strings.NewReplacer("/", ".", "_", "-").Replace(t.Name())) + ".example.com"
-	k := &kind{t, s, dynamic.NewForConfigOrDie(s.config), group, `{"strategy":"None"}`}
-	k.define("v1alpha1", "v1")
-	return k
-}
-
-func (k *kind) apply(resource dynamic.ResourceInterface, manager, name, text string) (*unstructured.Unstructured, error) {
-	return resource.Patch(k.t.Context(), name, types.ApplyPatchType, []byte(text), metav1.PatchOptions{FieldManager: manager})
-}
-
-// define gives the CRD these versions, stores the first, and waits until the server has noticed.
-func (k *kind) define(versions ...string) {
-	k.t.Helper()
-	var entries []string
-	for i, version := range versions {
-		entries = append(entries, fmt.Sprintf(`{"name":%q,"served":true,"storage":%t,
-			"schema":{"openAPIV3Schema":{"type":"object","properties":{"spec":{"type":"object","additionalProperties":{"type":"string"}},
-			"defined":{"type":"string","default":%q}}}}}`, version, i == 0, fmt.Sprint(versions, len(k.conversion))))
+	f := &fixture{
+		server:     s,
+		t:          t,
+		client:     dynamic.NewForConfigOrDie(s.config),
+		group:      group,
+		crdName:    "backups." + group,
+		conversion: `{"strategy":"None"}`,
 	}
-	_, err := k.apply(k.client.Resource(definitions), "test", "backups."+k.group, fmt.Sprintf(`{"apiVersion":"apiextensions.k8s.io/v1",
-		"kind":"CustomResourceDefinition","metadata":{"name":"backups.%s"},"spec":{"group":%[1]q,"scope":"Namespaced",
-		"names":{"kind":"Backup","plural":"backups"},"conversion":%s,"versions":[%s]}}`, k.group, k.conversion, strings.Join(entries, ",")))
-	must(k.t, err)
-	eventually(k.t, func() error { // the default shows which definition the server uses
-		probe := &unstructured.Unstructured{}
-		probe.SetGroupVersionKind(schema.GroupVersionKind{Group: k.group, Version: versions[0], Kind: "Backup"})
-		probe.SetName("probe")
-		got, err := k.in(versions[0]).Create(k.t.Context(), probe, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
-		if err == nil && got.Object["defined"] != fmt.Sprint(versions, len(k.conversion)) {
+	f.setVersions("v1alpha1", "v1")
+	return f
+}
+
+func (f *fixture) resource(group, version, plural string) dynamic.NamespaceableResourceInterface {
+	return f.client.Resource(schema.GroupVersionResource{Group: group, Version: version, Resource: plural})
+}
+
+func (f *fixture) backups(version string) dynamic.ResourceInterface {
+	return f.resource(f.group, version, "backups").Namespace("default")
+}
+
+// apply sends a manifest with server-side apply, as the field manager "user".
+func (f *fixture) apply(resource dynamic.ResourceInterface, name, manifest string) (*unstructured.Unstructured, error) {
+	options := metav1.PatchOptions{FieldManager: "user"}
+	return resource.Patch(f.t.Context(), name, types.ApplyPatchType, []byte(manifest), options)
+}
+
+// setVersions gives the CRD exactly these versions, and waits until the server uses them.
+func (f *fixture) setVersions(storageVersion string, others ...string) {
+	f.t.Helper()
+	// The default of the field "marker" reveals which definition has handled a request.
+	marker := fmt.Sprint(storageVersion, others, len(f.conversion))
+	var versions []string
+	for _, version := range append([]string{storageVersion}, others...) {
+		versions = append(versions, fmt.Sprintf(`{
+			"name": %q, "served": true, "storage": %t,
+			"schema": {"openAPIV3Schema": {"type": "object", "properties": {
+				"spec": {"type": "object", "additionalProperties": {"type": "string"}},
+				"marker": {"type": "string", "default": %q}
+			}}}
+		}`, version, version == storageVersion, marker))
+	}
+	_, err := f.apply(f.client.Resource(definitions), f.crdName, `{
+		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+		"metadata": {"name": "`+f.crdName+`"},
+		"spec": {
+			"group": "`+f.group+`", "scope": "Namespaced",
+			"names": {"kind": "Backup", "plural": "backups"},
+			"conversion": `+f.conversion+`,
+			"versions": [`+strings.Join(versions, ",")+`]
+		}
+	}`)
+	must(f.t, err)
+
+	probe := &unstructured.Unstructured{}
+	probe.SetGroupVersionKind(schema.GroupVersionKind{Group: f.group, Version: storageVersion, Kind: "Backup"})
+	probe.SetName("probe")
+	eventually(f.t, func() error {
+		got, err := f.backups(storageVersion).Create(f.t.Context(), probe, metav1.CreateOptions{DryRun: dryRun})
+		if err == nil && got.Object["marker"] != marker {
 			return errors.New("the server uses an older definition")
 		}
 		return err
 	})
 }
 
-func (k *kind) in(version string) dynamic.ResourceInterface {
-	return k.client.Resource(schema.GroupVersionResource{Group: k.group, Version: version, Resource: "backups"}).Namespace("default")
+// switchStorageToV1 makes v1 the storage version, and keeps serving v1alpha1.
+func (f *fixture) switchStorageToV1() {
+	f.t.Helper()
+	f.setVersions("v1", "v1alpha1")
 }
 
-func (k *kind) applyBackup(version, name, spec string) (*unstructured.Unstructured, error) {
-	return k.apply(k.in(version), "user", name, fmt.Sprintf(`{"apiVersion":"%s/%s","kind":"Backup","metadata":{"name":%q},"spec":%s}`, k.group, version, name, spec))
+func (f *fixture) applyBackup(version, name, spec string) (*unstructured.Unstructured, error) {
+	const manifest = `{"apiVersion": "%s/%s", "kind": "Backup", "metadata": {"name": %q}, "spec": %s}`
+	return f.apply(f.backups(version), name, fmt.Sprintf(manifest, f.group, version, name, spec))
 }
 
-// create stores objects in v1alpha1, each with its name in the spec.
-func (k *kind) create(names ...string) {
-	k.t.Helper()
+// createBackups applies objects in v1alpha1. Each repeats its name in spec.name.
+func (f *fixture) createBackups(names ...string) {
+	f.t.Helper()
 	for _, name := range names {
-		_, err := k.applyBackup("v1alpha1", name, fmt.Sprintf(`{"name":%q}`, name))
-		must(k.t, err)
+		_, err := f.applyBackup("v1alpha1", name, fmt.Sprintf(`{"name":%q}`, name))
+		must(f.t, err)
 	}
 }
 
-// migrate calls before, if it is set, ahead of each request of the migration.
-func (k *kind) migrate(before func(*http.Request)) (string, error) {
-	config := rest.CopyConfig(k.config)
-	if before != nil {
-		config.Wrap(func(next http.RoundTripper) http.RoundTripper { return hooked{before, next} })
-	}
-	options := Options{CRD: "backups." + k.group, Timeout: 5 * time.Minute, MigratorStart: 10 * time.Millisecond}
-	if k.hasMigrator {
-		options.MigratorStart = time.Minute
-	}
-	var said strings.Builder
-	_, err := Migrate(k.t.Context(), &said, config, options)
-	k.t.Log(said.String(), err)
-	return said.String(), err
+// A requestHook is called before each request of a migration, and may change the request.
+type requestHook func(*http.Request)
+
+type hookedTransport struct {
+	hook requestHook
+	next http.RoundTripper
 }
 
-type hooked struct {
-	before func(*http.Request)
-	next   http.RoundTripper
-}
-
-func (h hooked) RoundTrip(r *http.Request) (*http.Response, error) {
-	h.before(r)
+func (h hookedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	h.hook(r)
 	return h.next.RoundTrip(r)
 }
 
-// beforePatch calls do once, ahead of the first patch of an object.
-func beforePatch(name string, do func()) func(*http.Request) {
+// beforeFirstPatchOf returns a hook that calls action just before the named Backup is rewritten.
+func beforeFirstPatchOf(name string, action func()) requestHook {
+	called := false
 	return func(r *http.Request) {
-		if do != nil && r.Method == http.MethodPatch && strings.HasSuffix(r.URL.Path, "/backups/"+name) {
-			do()
-			do = nil
+		if !called && r.Method == http.MethodPatch && strings.HasSuffix(r.URL.Path, "/backups/"+name) {
+			action()
+			called = true
 		}
 	}
 }
 
-func (k *kind) wantStored(want ...string) {
-	k.t.Helper()
-	crd, err := k.client.Resource(definitions).Get(k.t.Context(), "backups."+k.group, metav1.GetOptions{})
-	must(k.t, err)
-	if got, _, _ := unstructured.NestedStringSlice(crd.Object, "status", "storedVersions"); !slices.Equal(got, want) {
-		k.t.Fatalf("storedVersions is %v, want %v", got, want)
+// migrate runs Migrate for the CRD, and returns its output.
+func (f *fixture) migrate(hooks ...requestHook) (string, error) {
+	config := rest.CopyConfig(f.config)
+	for _, hook := range hooks {
+		config.Wrap(func(next http.RoundTripper) http.RoundTripper { return hookedTransport{hook, next} })
 	}
-	if status := fmt.Sprint(crd.Object["status"]); strings.Contains(status, "MigrationRunning") {
-		k.t.Errorf("the CRD still has a running migration: %s", status)
+	options := Options{CRD: f.crdName, Timeout: 5 * time.Minute, MigratorStart: 10 * time.Millisecond}
+	if f.hasMigrator {
+		options.MigratorStart = time.Minute
+	}
+
+	var output strings.Builder
+	_, err := Migrate(f.t.Context(), &output, config, options)
+	f.t.Log(output.String(), err)
+	return output.String(), err
+}
+
+func (f *fixture) migrateAndWantOutput(want string, hooks ...requestHook) {
+	f.t.Helper()
+	output, err := f.migrate(hooks...)
+	must(f.t, err)
+	if !strings.Contains(output, want) {
+		f.t.Fatalf("Migrate printed %q, want it to contain %q", output, want)
 	}
 }
 
-// wantAfterRemoval removes v1alpha1, after which the server cannot read an object that is stored in it.
-func (k *kind) wantAfterRemoval(names ...string) {
-	k.t.Helper()
-	k.wantStored("v1")
-	k.define("v1")
-	list, err := k.in("v1").List(k.t.Context(), metav1.ListOptions{})
-	must(k.t, err)
+func (f *fixture) migrateAndWantError(want string, hooks ...requestHook) {
+	f.t.Helper()
+	_, err := f.migrate(hooks...)
+	wantErrorContains(f.t, "Migrate", err, want)
+}
+
+// wantStoredVersions checks the CRD's status.storedVersions, and that no migration is still running.
+func (f *fixture) wantStoredVersions(want ...string) {
+	f.t.Helper()
+	crd, err := f.client.Resource(definitions).Get(f.t.Context(), f.crdName, metav1.GetOptions{})
+	must(f.t, err)
+
+	got, _, _ := unstructured.NestedStringSlice(crd.Object, "status", "storedVersions")
+	if !slices.Equal(got, want) {
+		f.t.Fatalf("storedVersions = %v, want %v", got, want)
+	}
+	if status := fmt.Sprint(crd.Object["status"]); strings.Contains(status, "MigrationRunning") {
+		f.t.Errorf("the CRD still has a running migration: %s", status)
+	}
+}
+
+// removeOldVersion removes v1alpha1. An object that is still stored in it becomes unreadable.
+func (f *fixture) removeOldVersion() {
+	f.t.Helper()
+	f.wantStoredVersions("v1")
+	f.setVersions("v1")
+}
+
+// wantReadable lists all Backups, and checks their spec.name.
+func (f *fixture) wantReadable(want ...string) {
+	f.t.Helper()
+	list, err := f.backups("v1").List(f.t.Context(), metav1.ListOptions{})
+	must(f.t, err)
+
 	var got []string
 	for _, obj := range list.Items {
 		name, _, _ := unstructured.NestedString(obj.Object, "spec", "name")
 		got = append(got, name)
 	}
-	if !slices.Equal(got, names) {
-		k.t.Errorf("the objects are %v, want %v", got, names)
+	if !slices.Equal(got, want) {
+		f.t.Errorf("spec.name of the Backups = %v, want %v", got, want)
 	}
 }
 
-func gone(ctx context.Context, resource dynamic.ResourceInterface, name string) error {
-	if _, err := resource.Get(ctx, name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s is not gone: %w", name, err)
-	}
-	return nil
+func (f *fixture) waitUntilDeleted(resource dynamic.ResourceInterface, name string) {
+	f.t.Helper()
+	eventually(f.t, func() error {
+		if _, err := resource.Get(f.t.Context(), name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+			return fmt.Errorf("%s is not deleted: %w", name, err)
+		}
+		return nil
+	})
 }
 
-// review is the request of an admission or a conversion webhook.
-type review struct {
+// denyUpdatesOf installs a webhook that rejects updates of one Backup until allow is called.
+func (f *fixture) denyUpdatesOf(name string, statusCode int) (allow func()) {
+	var allowed atomic.Bool
+	clientConfig := serveWebhook(f.t, func(r webhookRequest) webhookResponse {
+		return webhookResponse{
+			Allowed: r.Name != name || allowed.Load(),
+			Status:  &metav1.Status{Code: int32(statusCode), Message: "not today"},
+		}
+	})
+	webhooks := f.resource("admissionregistration.k8s.io", "v1", "validatingwebhookconfigurations")
+	_, err := f.apply(webhooks, f.group, `{
+		"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+		"metadata": {"name": "`+f.group+`"},
+		"webhooks": [{
+			"name": "`+f.group+`", "sideEffects": "None", "admissionReviewVersions": ["v1"],
+			"clientConfig": `+clientConfig+`,
+			"rules": [{
+				"apiGroups": ["`+f.group+`"], "apiVersions": ["v1"],
+				"resources": ["backups"], "operations": ["UPDATE"]
+			}]
+		}]
+	}`)
+	must(f.t, err)
+
+	eventually(f.t, func() error {
+		options := metav1.PatchOptions{DryRun: dryRun}
+		_, err := f.backups("v1").Patch(f.t.Context(), name, types.MergePatchType, []byte("{}"), options)
+		if err == nil {
+			return errors.New("the webhook is not called yet")
+		}
+		return nil
+	})
+	return func() { allowed.Store(true) }
+}
+
+// webhookRequest has the fields that the tests need from admission and conversion requests.
+type webhookRequest struct {
 	UID               string           `json:"uid"`
 	Name              string           `json:"name"`
 	DesiredAPIVersion string           `json:"desiredAPIVersion"`
 	Objects           []map[string]any `json:"objects"`
 }
 
-// serveWebhook returns the clientConfig of a webhook.
-func serveWebhook(t *testing.T, answer func(review) map[string]any) string {
+type webhookResponse struct {
+	UID string `json:"uid"`
+	// For admission.
+	Allowed bool           `json:"allowed,omitempty"`
+	Status  *metav1.Status `json:"status,omitempty"`
+	// For conversion.
+	Result           *metav1.Status   `json:"result,omitempty"`
+	ConvertedObjects []map[string]any `json:"convertedObjects,omitempty"`
+}
+
+// serveWebhook runs an admission or conversion webhook, and returns its clientConfig as JSON.
+func serveWebhook(t *testing.T, respond func(webhookRequest) webhookResponse) string {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var call struct {
+		var review struct {
 			metav1.TypeMeta
-			Request  review         `json:"request"`
-			Response map[string]any `json:"response"`
+			Request  webhookRequest  `json:"request"`
+			Response webhookResponse `json:"response"`
 		}
-		if json.NewDecoder(r.Body).Decode(&call) != nil {
-			return // the server has hung up
+		if json.NewDecoder(r.Body).Decode(&review) != nil {
+			return // the API server has closed the connection
 		}
-		call.Response = answer(call.Request)
-		call.Response["uid"], call.Request = call.Request.UID, review{}
+
+		review.Response = respond(review.Request)
+		review.Response.UID = review.Request.UID
+		review.Request = webhookRequest{}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(call)
+		_ = json.NewEncoder(w).Encode(review)
 	}))
 	t.Cleanup(server.Close)
+
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	return fmt.Sprintf(`{"url":%q,"caBundle":%q}`, server.URL, base64.StdEncoding.EncodeToString(ca))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantErrorContains(t *testing.T, what string, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Fatalf("%s: got error %v, want one containing %q", what, err, want)
+	}
+}
+
+// eventually repeats check until it returns nil, and fails the test after a minute.
+func eventually(t *testing.T, check func() error) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for err := check(); err != nil; err = check() {
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 }

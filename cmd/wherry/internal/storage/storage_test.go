@@ -7,227 +7,270 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 )
 
+// Each scenario has its own CRD, which stores v1alpha1 at first, and migrates it to v1. After a
+// success, all objects must be readable without v1alpha1. After a failure, storedVersions must still
+// list v1alpha1, which keeps users from removing it.
+
+// With --cluster, Kubernetes' storage version migrator rewrites the objects.
 func TestWithMigrator(t *testing.T) {
 	s := startServer(t, "--cluster")
-	t.Run("whole way", func(t *testing.T) { wholeWay(newKind(t, s), "The migrator has rewritten every object") })
-	t.Run("refusal", func(t *testing.T) { refusal(newKind(t, s), http.StatusForbidden) })
-	t.Run("endless retries", func(t *testing.T) { refusal(newKind(t, s), http.StatusInternalServerError) })
-	t.Run("busy kind", func(t *testing.T) { failureOfAQuickMigrator(newKind(t, s)) })
+	t.Run("full migration", func(t *testing.T) {
+		testFullMigration(newFixture(t, s), "The migrator has rewritten every object")
+	})
+	t.Run("denied update", func(t *testing.T) { testDeniedUpdate(newFixture(t, s), http.StatusForbidden) })
+	t.Run("endless retries", func(t *testing.T) { // the migrator never gives up on this status
+		testDeniedUpdate(newFixture(t, s), http.StatusInternalServerError)
+	})
+	t.Run("early failure", func(t *testing.T) { testMigratorFailsEarly(newFixture(t, s)) })
 }
 
-// Without --cluster, the server has the migrator's API, but nobody runs the migrator.
-func TestAlone(t *testing.T) {
+// Without --cluster, the server has the migrator's API but not its controller, so Migrate rewrites
+// the objects itself.
+func TestWithoutMigrator(t *testing.T) {
 	s := startServer(t)
-	t.Run("whole way", func(t *testing.T) { wholeWay(newKind(t, s), "it has not started") })
-	t.Run("refusal", func(t *testing.T) { refusal(newKind(t, s), http.StatusNotFound) })
-	for name, test := range map[string]func(*kind){
-		"no api": withoutAPI, "conversion": failedConversion, "pages": pages, "other writers": otherWriters,
-		"storage changes": storageChanges, "after removal": afterRemoval, "bad input": badInput,
+	t.Run("full migration", func(t *testing.T) { testFullMigration(newFixture(t, s), "it has not started") })
+	t.Run("denied update", func(t *testing.T) { // a webhook's 404 does not mean that the object is gone
+		testDeniedUpdate(newFixture(t, s), http.StatusNotFound)
+	})
+	for name, scenario := range map[string]func(*fixture){
+		"no api":          testServerWithoutMigratorAPI,
+		"conversion":      testFailedConversion,
+		"pages":           testPaginatedList,
+		"other writers":   testConcurrentWrites,
+		"storage changes": testStorageVersionChanges,
+		"after removal":   testRepeatAfterRemoval,
+		"bad input":       testInvalidOptions,
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // the server makes the first write of each CRD wait
-			test(newKind(t, s))
+			t.Parallel() // the server delays the first write to each new CRD
+			scenario(newFixture(t, s))
 		})
 	}
 }
 
-func (k *kind) wantSuccess(before func(*http.Request), text string) {
-	k.t.Helper()
-	if said, err := k.migrate(before); err != nil || !strings.Contains(said, text) {
-		k.t.Fatalf("got %v, want success with %q", err, text)
-	}
-}
-
-func (k *kind) wantFailure(before func(*http.Request), text string) {
-	k.t.Helper()
-	if _, err := k.migrate(before); err == nil || !strings.Contains(err.Error(), text) {
-		k.t.Fatalf("got %v, want an error with %q", err, text)
-	}
-}
-
-func wholeWay(k *kind, how string) {
-	t, ctx := k.t, k.t.Context()
-	k.create("a", "b", "c")
-	owner, err := k.applyBackup("v1alpha1", "a", `{"name":"a","dropped":"later"}`)
+// Managed fields and owner references also name a version. Both must work after its removal.
+func testFullMigration(f *fixture, wantOutput string) {
+	t, ctx := f.t, f.t.Context()
+	f.createBackups("a", "b", "c")
+	owner, err := f.applyBackup("v1alpha1", "a", `{"name":"a","dropped":"later"}`)
 	must(t, err)
-	for _, version := range []string{"v1alpha1", "v1"} { // one manager with an entry for each version
-		_, err = k.in(version).Patch(ctx, "a", types.MergePatchType, fmt.Appendf(nil, `{"spec":{%q:"x"}}`, version), metav1.PatchOptions{FieldManager: "editor"})
+
+	// A second field manager sets spec.v1alpha1 through v1alpha1, and spec.v1 through v1.
+	asEditor := metav1.PatchOptions{FieldManager: "editor"}
+	for _, version := range []string{"v1alpha1", "v1"} {
+		patch := fmt.Appendf(nil, `{"spec":{%q:"x"}}`, version)
+		_, err = f.backups(version).Patch(ctx, "a", types.MergePatchType, patch, asEditor)
 		must(t, err)
 	}
-	children := k.client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}).Namespace("default")
-	_, err = k.apply(children, "user", "child", fmt.Sprintf(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"child",
-		"ownerReferences":[{"apiVersion":%q,"kind":"Backup","name":"a","uid":%q}]}}`, owner.GetAPIVersion(), owner.GetUID()))
-	must(t, err)
-	k.define("v1", "v1alpha1")
-	k.wantSuccess(nil, how)
-	k.wantSuccess(nil, "owner references to an old version: 0")
-	k.wantAfterRemoval("a", "b", "c")
 
+	// A dependent refers to its owner in v1alpha1.
+	configMaps := f.resource("", "v1", "configmaps").Namespace("default")
+	_, err = f.apply(configMaps, "child", fmt.Sprintf(`{
+		"apiVersion": "v1", "kind": "ConfigMap",
+		"metadata": {
+			"name": "child",
+			"ownerReferences": [{"apiVersion": %q, "kind": "Backup", "name": "a", "uid": %q}]
+		}
+	}`, owner.GetAPIVersion(), owner.GetUID()))
+	must(t, err)
+
+	f.switchStorageToV1()
+	f.migrateAndWantOutput(wantOutput)
+	f.migrateAndWantOutput("owner references to an old version: 0") // the first run has updated it
+	f.removeOldVersion()
+	f.wantReadable("a", "b", "c")
+
+	// The editor still owns both of its fields.
 	for _, field := range []string{"v1alpha1", "v1"} {
-		if _, err := k.applyBackup("v1", "a", fmt.Sprintf(`{%q:"y"}`, field)); err == nil || !strings.Contains(err.Error(), `conflict with "editor"`) {
-			t.Errorf("apply of another manager's field %s: %v", field, err)
-		}
+		_, err := f.applyBackup("v1", "a", fmt.Sprintf(`{%q:"y"}`, field))
+		wantErrorContains(t, "applying spec."+field, err, `conflict with "editor"`)
 	}
-	got, err := k.applyBackup("v1", "a", `{"name":"a"}`)
+
+	// The user still owns spec.dropped, so an apply without it removes it.
+	applied, err := f.applyBackup("v1", "a", `{"name":"a"}`)
 	must(t, err)
-	if spec := fmt.Sprint(got.Object["spec"]); spec != "map[name:a v1:x v1alpha1:x]" {
-		t.Errorf("after an apply without one field, the spec is %s", spec)
+	spec, _, err := unstructured.NestedStringMap(applied.Object, "spec")
+	must(t, err)
+	if want := map[string]string{"name": "a", "v1": "x", "v1alpha1": "x"}; !maps.Equal(spec, want) {
+		t.Errorf("spec = %v, want %v", spec, want)
 	}
-	must(t, k.in("v1").Delete(ctx, "a", metav1.DeleteOptions{}))
-	eventually(t, func() error { return gone(ctx, children, "child") })
-	left, err := k.client.Resource(schema.GroupVersionResource{Group: "storagemigration.k8s.io", Version: "v1", Resource: "storageversionmigrations"}).List(ctx, metav1.ListOptions{})
-	if err != nil || len(left.Items) > 0 {
-		t.Errorf("requests to the migrator: %v, %v", left, err)
+
+	// The garbage collector still deletes the dependent with its owner.
+	must(t, f.backups("v1").Delete(ctx, "a", metav1.DeleteOptions{}))
+	f.waitUntilDeleted(configMaps, "child")
+
+	requests, err := f.resource("storagemigration.k8s.io", "v1", "storageversionmigrations").List(ctx, metav1.ListOptions{})
+	must(t, err)
+	if len(requests.Items) > 0 {
+		t.Errorf("StorageVersionMigrations = %v, want none left behind", requests.Items)
 	}
 }
 
-// refuseB has a webhook refuse the object b, until allowed is set.
-func (k *kind) refuseB(code int) (allowed *atomic.Bool) {
-	allowed = &atomic.Bool{}
-	hook := serveWebhook(k.t, func(r review) map[string]any {
-		return map[string]any{"allowed": r.Name != "b" || allowed.Load(), "status": map[string]any{"code": code, "message": "not today"}}
-	})
-	hooks := k.client.Resource(schema.GroupVersionResource{Group: "admissionregistration.k8s.io", Version: "v1", Resource: "validatingwebhookconfigurations"})
-	_, err := k.apply(hooks, "test", k.group, fmt.Sprintf(`{"apiVersion":"admissionregistration.k8s.io/v1","kind":"ValidatingWebhookConfiguration",
-		"metadata":{"name":%q},"webhooks":[{"name":%[1]q,"sideEffects":"None","admissionReviewVersions":["v1"],"clientConfig":%s,
-		"rules":[{"apiGroups":[%[1]q],"apiVersions":["v1"],"resources":["backups"],"operations":["UPDATE"]}]}]}`, k.group, hook))
-	must(k.t, err)
-	eventually(k.t, func() error {
-		if _, err := k.in("v1").Patch(k.t.Context(), "b", types.MergePatchType, []byte("{}"), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}); err == nil {
-			return errors.New("the webhook is not called yet")
-		}
-		return nil
-	})
-	return allowed
-}
+// If others write objects, the migrator begins by itself, and may fail before Migrate first reads its
+// status. That failure must not be missed.
+func testMigratorFailsEarly(f *fixture) {
+	f.createBackups("a", "b")
+	f.switchStorageToV1()
+	f.denyUpdatesOf("b", http.StatusForbidden)
 
-// If others write objects, the migrator begins by itself, and may fail before the command has looked.
-func failureOfAQuickMigrator(k *kind) {
-	k.create("a", "b")
-	k.define("v1", "v1alpha1")
-	k.refuseB(http.StatusForbidden)
 	writes := 0
-	k.wantFailure(func(r *http.Request) {
-		if r.Method != http.MethodGet || !strings.Contains(r.URL.Path, "/storageversionmigrations/") {
-			return
+	writeAndCheckForFailure := func() error {
+		writes++
+		_, err := f.applyBackup("v1", "a", fmt.Sprintf(`{"writes":"%d"}`, writes))
+		must(f.t, err)
+		crd, err := f.client.Resource(definitions).Get(f.t.Context(), f.crdName, metav1.GetOptions{})
+		if err == nil && !strings.Contains(fmt.Sprint(crd.Object["status"]), "MigrationFailed") {
+			return errors.New("the migrator has not failed")
 		}
-		eventually(k.t, func() error {
-			writes++
-			_, err := k.applyBackup("v1", "a", fmt.Sprintf(`{"writes":"%d"}`, writes))
-			must(k.t, err)
-			crd, err := k.client.Resource(definitions).Get(k.t.Context(), "backups."+k.group, metav1.GetOptions{})
-			if err == nil && !strings.Contains(fmt.Sprint(crd.Object["status"]), "MigrationFailed") {
-				return errors.New("the migrator has not failed")
-			}
-			return err
-		})
-	}, "default/b: admission webhook")
-	k.wantStored("v1alpha1", "v1")
+		return err
+	}
+	delayStatusReads := func(r *http.Request) {
+		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/storageversionmigrations/") {
+			eventually(f.t, writeAndCheckForFailure)
+		}
+	}
+
+	f.migrateAndWantError("default/b: admission webhook", delayStatusReads)
+
+	f.wantStoredVersions("v1alpha1", "v1")
 }
 
-func refusal(k *kind, code int) {
-	k.create("a", "b", "c")
-	k.define("v1", "v1alpha1")
-	allowed := k.refuseB(code)
-	k.wantFailure(nil, "default/b: admission webhook")
-	k.wantStored("v1alpha1", "v1")
-	allowed.Store(true)
-	k.wantSuccess(nil, "storedVersions is [v1].")
-	k.wantAfterRemoval("a", "b", "c")
+// The error names the object that a webhook has denied, and the migration can be repeated.
+func testDeniedUpdate(f *fixture, statusCode int) {
+	f.createBackups("a", "b", "c")
+	f.switchStorageToV1()
+	allowUpdates := f.denyUpdatesOf("b", statusCode)
+
+	f.migrateAndWantError("default/b: admission webhook")
+	f.wantStoredVersions("v1alpha1", "v1")
+
+	allowUpdates()
+	f.migrateAndWantOutput("storedVersions is [v1].")
+	f.removeOldVersion()
+	f.wantReadable("a", "b", "c")
 }
 
-func withoutAPI(k *kind) {
-	k.create("a")
-	k.define("v1", "v1alpha1")
-	k.wantSuccess(func(r *http.Request) {
+func testServerWithoutMigratorAPI(f *fixture) {
+	f.createBackups("a")
+	f.switchStorageToV1()
+	hideAPI := func(r *http.Request) { // v0 does not exist, so the server answers 404
 		r.URL.Path = strings.Replace(r.URL.Path, "/storagemigration.k8s.io/v1/", "/storagemigration.k8s.io/v0/", 1)
-	}, "the API server does not support it")
-	k.wantAfterRemoval("a")
+	}
+
+	f.migrateAndWantOutput("the API server does not support it", hideAPI)
+
+	f.removeOldVersion()
+	f.wantReadable("a")
 }
 
-func failedConversion(k *kind) {
-	k.create("a", "b", "c")
-	hook := serveWebhook(k.t, func(r review) map[string]any {
+// The error names the one object that cannot be converted to v1.
+func testFailedConversion(f *fixture) {
+	f.createBackups("a", "b", "c")
+	clientConfig := serveWebhook(f.t, func(r webhookRequest) webhookResponse {
 		for _, obj := range r.Objects {
-			if name, _, _ := unstructured.NestedString(obj, "spec", "name"); name == "b" && strings.HasSuffix(r.DesiredAPIVersion, "/v1") {
-				return map[string]any{"result": map[string]any{"status": "Failure", "message": "unknown field"}}
+			name, _, _ := unstructured.NestedString(obj, "spec", "name")
+			if name == "b" && strings.HasSuffix(r.DesiredAPIVersion, "/v1") {
+				return webhookResponse{Result: &metav1.Status{Status: "Failure", Message: "unknown field"}}
 			}
 			obj["apiVersion"] = r.DesiredAPIVersion
 		}
-		return map[string]any{"result": map[string]any{"status": "Success"}, "convertedObjects": r.Objects}
+		return webhookResponse{Result: &metav1.Status{Status: "Success"}, ConvertedObjects: r.Objects}
 	})
-	k.conversion = `{"strategy":"Webhook","webhook":{"conversionReviewVersions":["v1"],"clientConfig":` + hook + `}}`
-	k.define("v1", "v1alpha1")
-	k.wantFailure(nil, "default/b: ")
-	k.wantStored("v1alpha1", "v1")
+	f.conversion = `{
+		"strategy": "Webhook",
+		"webhook": {"conversionReviewVersions": ["v1"], "clientConfig": ` + clientConfig + `}
+	}`
+	f.switchStorageToV1()
+
+	f.migrateAndWantError("default/b: ")
+
+	f.wantStoredVersions("v1alpha1", "v1")
 }
 
-func pages(k *kind) {
-	names := []string{"a", "b", "c", "d", "e"}
-	k.create(names...)
-	k.define("v1", "v1alpha1")
-	k.wantSuccess(func(r *http.Request) { r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "limit=500", "limit=2", 1) }, "Objects rewritten: 5")
-	k.wantAfterRemoval(names...)
-}
-
-func otherWriters(k *kind) {
-	k.create("a", "b", "c")
-	k.define("v1", "v1alpha1")
-	k.wantSuccess(beforePatch("a", func() {
-		_, err := k.applyBackup("v1alpha1", "a", `{"name":"changed"}`)
-		must(k.t, errors.Join(err, k.in("v1").Delete(k.t.Context(), "b", metav1.DeleteOptions{})))
-	}), "Objects rewritten: 2")
-	k.wantAfterRemoval("changed", "c")
-}
-
-func storageChanges(k *kind) {
-	k.create("a", "b")
-	k.define("v1", "v1alpha1")
-	k.wantFailure(beforePatch("b", func() {
-		k.define("v1alpha1", "v1")
-		_, err := k.applyBackup("v1", "a", `{"name":"stored as v1alpha1"}`)
-		must(k.t, err)
-		k.define("v1", "v1alpha1")
-	}), "was changed during the migration")
-	k.wantStored("v1alpha1", "v1")
-}
-
-// A client may write in the old version between the migration and the removal.
-func afterRemoval(k *kind) {
-	k.define("v1", "v1alpha1")
-	k.wantSuccess(nil, "there are no objects")
-	k.create("a")
-	k.wantAfterRemoval("a")
-	_, before := k.applyBackup("v1", "a", `{"name":"b"}`)
-	k.t.Log("an apply with managed fields of a removed version:", before)
-	k.wantSuccess(nil, "Objects rewritten: 1")
-	_, err := k.applyBackup("v1", "a", `{"name":"b"}`)
-	must(k.t, err)
-}
-
-func badInput(k *kind) {
-	k.define("v1", "v1alpha1")
-	crd := "backups." + k.group
-	for want, o := range map[string]Options{
-		"has no CRD":               {CRD: "backups.example.org", Timeout: time.Minute},
-		"deploy the project first": {CRD: crd, Version: "v2", Timeout: time.Minute},
-		"a longer --timeout":       {CRD: crd, Timeout: 100 * time.Millisecond, Settle: time.Minute},
-	} {
-		if _, err := Migrate(k.t.Context(), io.Discard, k.config, o); err == nil || !strings.Contains(err.Error(), want) {
-			k.t.Errorf("got %v, want %q", err, want)
-		}
+func testPaginatedList(f *fixture) {
+	f.createBackups("a", "b", "c", "d", "e")
+	f.switchStorageToV1()
+	shrinkPages := func(r *http.Request) {
+		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "limit=500", "limit=2", 1)
 	}
-	k.wantStored("v1alpha1", "v1")
+
+	f.migrateAndWantOutput("Objects rewritten: 5", shrinkPages)
+
+	f.removeOldVersion()
+	f.wantReadable("a", "b", "c", "d", "e")
+}
+
+// A migration reverts neither an update nor a deletion that happens after it has listed the objects.
+func testConcurrentWrites(f *fixture) {
+	f.createBackups("a", "b", "c")
+	f.switchStorageToV1()
+	updateAndDelete := beforeFirstPatchOf("a", func() {
+		_, err := f.applyBackup("v1alpha1", "a", `{"name":"changed"}`)
+		must(f.t, err)
+		must(f.t, f.backups("v1").Delete(f.t.Context(), "b", metav1.DeleteOptions{}))
+	})
+
+	f.migrateAndWantOutput("Objects rewritten: 2", updateAndDelete)
+
+	f.removeOldVersion()
+	f.wantReadable("changed", "c")
+}
+
+// During even a brief rollback of the CRD, a migrated object can be stored in the old version again.
+func testStorageVersionChanges(f *fixture) {
+	f.createBackups("a", "b")
+	f.switchStorageToV1()
+	rollBackBriefly := beforeFirstPatchOf("b", func() {
+		f.setVersions("v1alpha1", "v1")
+		_, err := f.applyBackup("v1", "a", `{"name":"stored as v1alpha1"}`)
+		must(f.t, err)
+		f.switchStorageToV1()
+	})
+
+	f.migrateAndWantError("was changed during the migration", rollBackBriefly)
+
+	f.wantStoredVersions("v1alpha1", "v1")
+}
+
+// A client may write through v1alpha1 between the migration and the removal. Its managed fields then
+// name a version that no longer exists. A second migration repairs them.
+func testRepeatAfterRemoval(f *fixture) {
+	f.switchStorageToV1()
+	f.migrateAndWantOutput("there are no objects")
+	f.createBackups("a")
+	f.removeOldVersion()
+	f.wantReadable("a")
+	_, err := f.applyBackup("v1", "a", `{"name":"b"}`)
+	f.t.Log("result of an apply before the repair:", err) // that is up to Kubernetes
+
+	f.migrateAndWantOutput("Objects rewritten: 1")
+
+	_, err = f.applyBackup("v1", "a", `{"name":"b"}`)
+	must(f.t, err)
+}
+
+func testInvalidOptions(f *fixture) {
+	f.switchStorageToV1()
+
+	for wantErr, options := range map[string]Options{
+		"has no CRD":               {CRD: "backups.example.org", Timeout: time.Minute},
+		"deploy the project first": {CRD: f.crdName, Version: "v2", Timeout: time.Minute},
+		"a longer --timeout":       {CRD: f.crdName, Timeout: 100 * time.Millisecond, Settle: time.Minute},
+	} {
+		_, err := Migrate(f.t.Context(), io.Discard, f.config, options)
+		wantErrorContains(f.t, fmt.Sprintf("Migrate with %+v", options), err, wantErr)
+	}
+
+	f.wantStoredVersions("v1alpha1", "v1")
 }
