@@ -23,16 +23,24 @@ import (
 
 var plans = flag.Int("plans", 8, "how many plans TestFaults tries; 0 means all")
 
+// TestFaults creates, resizes and deletes a Database. Explore runs these steps once without faults,
+// and then once for each plan: a fault, such as a crash or a lost response, at one request to the
+// API server or the provider. In each run, the provider must create exactly one database for each
+// Database object, and have none left at the end.
+//
+// A failure prints the command that repeats its plan. To cover more, add a step, also to the copy
+// in docs/outside.md.
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	credentials, db := samples("default")
-	env := &envtest.Environment{CRDDirectoryPaths: []string{crds}}
+	credentials, db := newCredentialsAndDatabase("default")
+	env := &envtest.Environment{CRDDirectoryPaths: []string{crdDir}}
 	harness.Start(t, env)
 	fake := &provider.Fake{}
 	server := httptest.NewServer(fake)
 	defer server.Close()
+
 	fault.Explore(t, env, fault.Scenario{
-		Options: options(),
+		Options: managerOptions(),
 		Plans:   *plans,
 		Setup: func(mgr ctrl.Manager) error {
 			remote := &provider.Client{

@@ -19,46 +19,51 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/metrics"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-const healthy = "Reconciled"
+// These tests follow a Database object, for which the operator manages a database at a fake cloud
+// provider. Each fixture has its own namespace, operator and provider.
 
+const pausePatch = `{"metadata":{"annotations":{"example.com/paused":"true"}}}`
+
+// A database is created, gets a new password, and is deleted with its object.
 func TestOrdinaryLife(t *testing.T) {
-	w := newWorld(t)
-	w.create()
-	w.await(healthy)
-	w.awaitConnection()
-	if !meta.IsStatusConditionTrue(w.db.Status.Conditions, "DatabaseCreated") || w.db.Status.ID != "db-1" {
-		t.Errorf("the status is %+v", w.db.Status)
-	}
-	version := w.db.ResourceVersion
-	w.awaitRequests(3)
-	w.await(healthy)
-	if w.db.ResourceVersion != version {
-		t.Errorf("polls write the object: %+v", w.db)
-	}
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	f.awaitConnection()
+	isCreated := meta.IsStatusConditionTrue(f.db.Status.Conditions, "DatabaseCreated")
+	expect.Equal(t, "condition DatabaseCreated", isCreated, true)
+	expect.Equal(t, "status.id", f.db.Status.ID, "db-1")
 
-	w.patch(w.secret("shop-password"), `{"stringData":{"password":"rotated"}}`)
-	harness.Within(t, harness.Timeout, "the new password", func() bool { return w.fake.Databases()[0].Password == "rotated" })
-	w.awaitConnection()
+	// Polling the provider does not write to the object.
+	version := f.db.ResourceVersion
+	f.awaitMoreRequests(3)
+	f.awaitReadyReason("Reconciled")
+	expect.Equal(t, "resourceVersion after three polls", f.db.ResourceVersion, version)
 
-	must(t, live.Delete(t.Context(), w.db))
-	w.awaitGone(w.db)
-	w.wantAtProvider(1, 0)
-	if left := w.secret("provider").Finalizers; len(left) > 0 {
-		t.Errorf("the credentials keep %q", left)
-	}
+	f.mergePatch(f.readSecret("shop-password"), `{"stringData":{"password":"rotated"}}`)
+	harness.Within(t, harness.Timeout, "the provider has the new password", func() bool {
+		return f.fake.Databases()[0].Password == "rotated"
+	})
+	f.awaitConnection()
+
+	f.deleteDatabaseAndWait()
+	f.expectAtProvider(databases{created: 1, remaining: 0})
+	expect.Equal(t, "finalizers of the credentials", len(f.readSecret(f.credentials.Name).Finalizers), 0)
 }
 
 func TestDebugPageShowsWaitsAndCreations(t *testing.T) {
-	w := newWorld(t)
-	w.create()
+	f := newFixture(t)
+	f.createDatabase()
+
 	harness.Eventually(t, "the runs are on the page", func() error {
 		answer := httptest.NewRecorder()
-		w.page.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
+		f.page.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
 		for _, want := range []string{`"created": true`, `"waiting": "Unavailable: the state of db-1 is creating"`} {
 			if !strings.Contains(answer.Body.String(), want) {
 				return fmt.Errorf("%q is not in\n%s", want, answer.Body)
@@ -68,9 +73,10 @@ func TestDebugPageShowsWaitsAndCreations(t *testing.T) {
 	})
 }
 
+// driftCount returns the operator's metric of the changes that it has undone at the provider.
 func driftCount(t *testing.T) float64 {
 	families, err := metrics.Registry.Gather()
-	must(t, err)
+	harness.Must(t, err)
 	for _, f := range families {
 		if f.GetName() == "hosted_drifts_total" {
 			return f.GetMetric()[0].GetCounter().GetValue()
@@ -80,169 +86,200 @@ func driftCount(t *testing.T) float64 {
 	return 0
 }
 
+// A change at the provider is undone and reported as drift. A difference that comes from a new spec
+// is no drift, even if the operator needs several attempts to apply it.
 func TestDriftIsToldFromANewSpec(t *testing.T) {
-	w := newWorld(t)
-	w.create()
-	w.await(healthy)
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
 	before := driftCount(t)
 
-	// The new spec meets an outage, so observedGeneration is current before the provider has the size.
-	w.answerWith(func(res http.ResponseWriter, _ *http.Request) bool {
+	// Change the spec during an outage, so that observedGeneration is current before the provider
+	// has the new size.
+	f.interceptRequests(func(res http.ResponseWriter, _ *http.Request) bool {
 		res.WriteHeader(http.StatusBadGateway)
 		return true
 	})
-	w.patch(w.db, `{"spec":{"gigabytes":20}}`)
-	w.await("Retrying")
-	w.awaitRequests(16) // with the default backoff, these would take five minutes
-	w.answerWith(nil)
-	w.await(healthy)
+	f.mergePatch(f.db, `{"spec":{"gigabytes":20}}`)
+	f.awaitReadyReason("Retrying")
+	f.awaitMoreRequests(16) // with the default backoff, these would take five minutes
+	f.interceptRequests(nil)
+	f.awaitReadyReason("Reconciled")
 
-	w.fake.Resize(7)
-	if got := w.awaitEvent("Drift"); got != "undid a change to 7 gigabytes" || w.fake.Databases()[0].Gigabytes != 20 {
-		t.Errorf("the events are %q, and the provider has %+v", got, w.fake.Databases())
-	}
-	if got := driftCount(t) - before; got != 1 {
-		t.Errorf("%v drifts were counted", got)
-	}
+	f.fake.Resize(7)
+	expect.Equal(t, "Drift events", f.awaitEvent("Drift"), "undid a change to 7 gigabytes")
+	expect.Equal(t, "size at the provider", f.fake.Databases()[0].Gigabytes, 20)
+	expect.Equal(t, "drifts in the metric", driftCount(t)-before, 1)
 }
 
+// After a 429, the provider gets no request until Retry-After has passed, even if the object
+// changes.
 func TestRetryAfterIsHonoured(t *testing.T) {
-	w := newWorld(t)
-	refused := -1
-	w.answerWith(func(res http.ResponseWriter, req *http.Request) bool {
+	f := newFixture(t)
+	refused := -1 // the index of the first creation in requestTimes
+	f.interceptRequests(func(res http.ResponseWriter, req *http.Request) bool {
 		if refused >= 0 || req.Method != http.MethodPost {
 			return false
 		}
-		refused = len(w.requests) - 1
+		refused = len(f.requestTimes) - 1
 		res.Header().Set("Retry-After", "3")
 		res.WriteHeader(http.StatusTooManyRequests)
 		return true
 	})
-	w.create()
-	w.await("Retrying")
-	w.patch(w.db, `{"metadata":{"labels":{"an":"event"}}}`)
-	w.await(healthy) // without CreateWait, because the refusal was certain
-	w.wantAtProvider(1, 1)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if pause := w.requests[refused+1].Sub(w.requests[refused]); pause < 3*time.Second {
-		t.Errorf("the next request came after %s", pause)
+
+	f.createDatabase()
+	f.awaitReadyReason("Retrying")
+	f.mergePatch(f.db, `{"metadata":{"labels":{"an":"event"}}}`)
+
+	// A 429 proves that nothing was created, so the retry does not wait for CreateWait.
+	f.awaitReadyReason("Reconciled")
+	f.expectAtProvider(databases{created: 1, remaining: 1})
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if pause := f.requestTimes[refused+1].Sub(f.requestTimes[refused]); pause < 3*time.Second {
+		t.Errorf("the next request came after %s, want at least 3s", pause)
 	}
 }
 
+// A paused Database keeps its status, and causes no request to the provider until it is deleted.
 func TestPause(t *testing.T) {
-	w := newWorld(t)
-	w.create()
-	w.await(healthy)
-	w.patch(w.db, `{"metadata":{"annotations":{"example.com/paused":"true"}}}`)
-	w.awaitEvent("Paused")
-	requests := w.count()
-	w.patch(w.db, `{"spec":{"gigabytes":20}}`)
-	time.Sleep(3 * poll) // nothing is to happen
-	must(t, live.Get(t.Context(), client.ObjectKeyFromObject(w.db), w.db))
-	if !meta.IsStatusConditionTrue(w.db.Status.Conditions, "Ready") || w.db.Status.ObservedGeneration != 1 || w.count() != requests {
-		t.Errorf("after %d requests, the status is %+v", w.count()-requests, w.db.Status)
-	}
-	w.patch(w.db, `{"metadata":{"annotations":null}}`)
-	w.await(healthy)
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
 
-	w.patch(w.db, `{"metadata":{"annotations":{"example.com/paused":"true"}}}`)
-	must(t, live.Delete(t.Context(), w.db))
-	w.awaitGone(w.db)
-	w.wantAtProvider(1, 0)
+	f.mergePatch(f.db, pausePatch)
+	f.awaitEvent("Paused")
+	requests := f.requestCount()
+	f.mergePatch(f.db, `{"spec":{"gigabytes":20}}`)
+	time.Sleep(3 * pollInterval) // long enough for an operator that ignores the pause to act
+	harness.Must(t, live.Get(t.Context(), client.ObjectKeyFromObject(f.db), f.db))
+	expect.Equal(t, "Ready while paused", meta.IsStatusConditionTrue(f.db.Status.Conditions, "Ready"), true)
+	expect.Equal(t, "observedGeneration while paused", f.db.Status.ObservedGeneration, 1)
+	expect.Equal(t, "requests while paused", f.requestCount()-requests, 0)
+
+	f.mergePatch(f.db, `{"metadata":{"annotations":null}}`)
+	f.awaitReadyReason("Reconciled")
+
+	f.mergePatch(f.db, pausePatch)
+	f.deleteDatabaseAndWait()
+	f.expectAtProvider(databases{created: 1, remaining: 0})
 }
 
+// If a user's Secret has the name of a child, the operator neither changes nor deletes it.
 func TestSecretsOfUsersAreNotTouched(t *testing.T) {
-	for name, created := range map[string]int{"shop-password": 0, "shop-connection": 1} {
+	for name, want := range map[string]databases{
+		"shop-password":   {created: 0, remaining: 0}, // needed before the creation
+		"shop-connection": {created: 1, remaining: 0}, // written after the creation
+	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			own := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: w.db.Namespace, Name: name}}
+			f := newFixture(t)
+			own := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: f.db.Namespace, Name: name}}
 			own.StringData = map[string]string{"password": "mine"}
-			must(t, live.Create(t.Context(), own))
-			w.create()
-			w.await("NameTaken")
-			must(t, live.Delete(t.Context(), w.db))
-			w.awaitGone(w.db)
-			w.wantAtProvider(created, 0)
-			if now := w.secret(name); now.ResourceVersion != own.ResourceVersion {
-				t.Errorf("the Secret has become %+v", now)
-			}
+			harness.Must(t, live.Create(t.Context(), own))
+
+			f.createDatabase()
+			f.awaitReadyReason("NameTaken")
+			f.deleteDatabaseAndWait()
+
+			f.expectAtProvider(want)
+			expect.Equal(t, "resourceVersion of the Secret", f.readSecret(name).ResourceVersion, own.ResourceVersion)
 		})
 	}
 }
 
+// By default, a database outlives its object. A new object of the same name takes it over.
 func TestRetainedDatabaseComesBack(t *testing.T) {
-	w := newWorld(t)
-	w.db.Spec.DeletionPolicy = ""
-	w.create()
-	w.await(healthy)
-	password := w.secret("shop-password")
-	must(t, live.Delete(t.Context(), w.db))
-	w.awaitGone(w.db)
-	w.awaitGone(password)
-	w.wantAtProvider(1, 1)
+	f := newFixture(t)
+	f.db.Spec.DeletionPolicy = ""
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	password := f.readSecret("shop-password")
 
-	_, w.db = samples(w.db.Namespace)
-	w.create()
-	w.await(healthy)
-	w.awaitConnection()
-	w.wantAtProvider(1, 1)
+	f.deleteDatabaseAndWait()
+	f.awaitGone(password)
+	f.expectAtProvider(databases{created: 1, remaining: 1})
+
+	_, f.db = newCredentialsAndDatabase(f.db.Namespace)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	f.awaitConnection()
+	f.expectAtProvider(databases{created: 1, remaining: 1})
 }
 
+// The credentials stay until the database is deleted, even if their own deletion comes first.
 func TestNamespaceIsDeleted(t *testing.T) {
-	w := newWorld(t)
-	w.create()
-	w.await(healthy)
-	namespace := &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{Name: w.db.Namespace}}
-	must(t, live.Delete(t.Context(), w.credentials), live.Delete(t.Context(), namespace))
-	w.awaitGone(w.db)
-	w.awaitGone(w.credentials)
-	w.awaitGone(namespace)
-	w.wantAtProvider(1, 0)
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+
+	namespace := &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{Name: f.db.Namespace}}
+	harness.Must(t, live.Delete(t.Context(), f.credentials), live.Delete(t.Context(), namespace))
+
+	f.awaitGone(f.db)
+	f.awaitGone(f.credentials)
+	f.awaitGone(namespace)
+	f.expectAtProvider(databases{created: 1, remaining: 0})
 }
 
+// If a user ends a failing clean-up by removing the finalizer, the credentials are released too.
 func TestFinalizerIsRemovedByHand(t *testing.T) {
-	w := newWorld(t)
-	w.create()
-	w.await(healthy)
-	w.patch(w.credentials, `{"stringData":{"token":"wrong"}}`)
-	w.await("Refused")
-	must(t, live.Delete(t.Context(), w.credentials), live.Delete(t.Context(), w.db))
-	w.awaitRequests(2)
-	if w.secret("provider").DeletionTimestamp == nil {
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	f.mergePatch(f.credentials, `{"stringData":{"token":"wrong"}}`)
+	f.awaitReadyReason("Refused")
+
+	harness.Must(t, live.Delete(t.Context(), f.credentials), live.Delete(t.Context(), f.db))
+	f.awaitMoreRequests(2)
+	if f.readSecret("provider").DeletionTimestamp == nil {
 		t.Error("the credentials are not being deleted")
 	}
-	w.patch(w.db, `{"metadata":{"finalizers":null}}`)
-	w.awaitGone(w.db)
-	w.awaitGone(w.credentials)
-	w.wantAtProvider(1, 1)
+
+	f.mergePatch(f.db, `{"metadata":{"finalizers":null}}`)
+	f.awaitGone(f.db)
+	f.awaitGone(f.credentials)
+	f.expectAtProvider(databases{created: 1, remaining: 1})
 }
 
 func TestObjectThatNeverWorkedCanBeDeleted(t *testing.T) {
-	for name, c := range map[string]struct {
-		spoil  func(*world)
-		reason string
+	for name, tc := range map[string]struct {
+		misconfigure func(*fixture)
+		wantReason   string
 	}{
-		"no credentials": {func(w *world) { w.db.Spec.Credentials = "typo" }, "SecretMissing"},
-		"wrong token":    {func(w *world) { w.patch(w.credentials, `{"stringData":{"token":"wrong"}}`) }, "Refused"},
-		"too large":      {func(w *world) { w.db.Spec.Gigabytes = 5000 }, "Refused"},
+		"no credentials": {
+			misconfigure: func(f *fixture) { f.db.Spec.Credentials = "typo" },
+			wantReason:   "SecretMissing",
+		},
+		"wrong token": {
+			misconfigure: func(f *fixture) { f.mergePatch(f.credentials, `{"stringData":{"token":"wrong"}}`) },
+			wantReason:   "Refused",
+		},
+		"too large": {
+			misconfigure: func(f *fixture) { f.db.Spec.Gigabytes = 5000 },
+			wantReason:   "Refused",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorldWith(t, 2*time.Second) // a deletion during a refused creation keeps the note from being cleared
-			c.spoil(w)
-			w.create()
-			w.await(c.reason)
-			must(t, live.Delete(t.Context(), w.db))
-			w.awaitGone(w.db)
-			w.wantAtProvider(0, 0)
+			// A deletion in the middle of a refused creation can leave that creation recorded as
+			// pending. The clean-up then waits for CreateWait, so keep that short.
+			f := newFixtureWithCreateWait(t, 2*time.Second)
+			tc.misconfigure(f)
+			f.createDatabase()
+			f.awaitReadyReason(tc.wantReason)
+
+			f.deleteDatabaseAndWait()
+
+			f.expectAtProvider(databases{created: 0, remaining: 0})
 		})
 	}
 }
 
+// If the provider refuses the name, the Database is stalled, and later polls do not try again.
 func TestNameIsTakenAtTheProvider(t *testing.T) {
-	w := newWorld(t)
+	f := newFixture(t)
 	creations := 0
-	w.answerWith(func(res http.ResponseWriter, req *http.Request) bool {
+	f.interceptRequests(func(res http.ResponseWriter, req *http.Request) bool {
 		if req.Method != http.MethodPost {
 			return false
 		}
@@ -250,22 +287,30 @@ func TestNameIsTakenAtTheProvider(t *testing.T) {
 		http.Error(res, "the name already exists", http.StatusConflict)
 		return true
 	})
-	w.create()
-	w.await("Refused")
-	w.awaitRequests(3)
-	must(t, live.Get(t.Context(), client.ObjectKeyFromObject(w.db), w.db))
-	stalled := meta.FindStatusCondition(w.db.Status.Conditions, "Stalled")
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if stalled == nil || !strings.Contains(stalled.Message, "already exists") || creations != 1 {
-		t.Errorf("after %d creations, the status is %+v", creations, w.db.Status)
+
+	f.createDatabase()
+	f.awaitReadyReason("Refused")
+	f.awaitMoreRequests(3)
+
+	harness.Must(t, live.Get(t.Context(), client.ObjectKeyFromObject(f.db), f.db))
+	stalled := meta.FindStatusCondition(f.db.Status.Conditions, "Stalled")
+	if stalled == nil {
+		t.Fatalf("got the status %+v, want a Stalled condition", f.db.Status)
 	}
+	expect.Contains(t, "Stalled message", stalled.Message, "already exists")
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	expect.Equal(t, "attempts to create", creations, 1)
 }
 
+// A creation that has timed out can still succeed. A deleted object must wait for it, or the
+// database would be left behind.
 func TestDeletionWaitsForASlowCreation(t *testing.T) {
-	w := newWorld(t)
+	f := newFixture(t)
+
+	// Answer the first creation with a timeout, and save it for later.
 	late := make(chan *http.Request, 1)
-	w.answerWith(func(res http.ResponseWriter, req *http.Request) bool {
+	f.interceptRequests(func(res http.ResponseWriter, req *http.Request) bool {
 		if req.Method != http.MethodPost {
 			return false
 		}
@@ -273,38 +318,47 @@ func TestDeletionWaitsForASlowCreation(t *testing.T) {
 		again := req.Clone(t.Context())
 		again.Body = io.NopCloser(bytes.NewReader(body))
 		late <- again
-		w.intercept = nil
+		f.intercept = nil
 		res.WriteHeader(http.StatusGatewayTimeout)
 		return true
 	})
-	w.create()
-	w.await("Creating")
-	must(t, live.Delete(t.Context(), w.db))
-	w.awaitRequests(3)
-	w.fake.ServeHTTP(httptest.NewRecorder(), <-late)
-	w.awaitGone(w.db)
-	w.wantAtProvider(1, 0)
+
+	f.createDatabase()
+	f.awaitReadyReason("Creating")
+	harness.Must(t, live.Delete(t.Context(), f.db))
+	f.awaitMoreRequests(3)
+
+	// The provider now carries out the creation.
+	f.fake.ServeHTTP(httptest.NewRecorder(), <-late)
+	f.awaitGone(f.db)
+	f.expectAtProvider(databases{created: 1, remaining: 0})
 }
 
+// A restore from a backup drops the status. The clean-up must find the database without it.
 func TestDeletionWithoutAStatus(t *testing.T) {
-	w := newWorld(t)
-	w.create()
-	w.await(healthy)
-	w.patch(w.db, `{"metadata":{"annotations":{"example.com/paused":"true"}}}`)
-	w.awaitEvent("Paused")
-	must(t, live.Status().Patch(t.Context(), w.db, client.RawPatch(types.MergePatchType, []byte(`{"status":null}`)))) // as a restore does
-	must(t, live.Delete(t.Context(), w.db))
-	w.awaitGone(w.db)
-	w.wantAtProvider(1, 0)
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	f.mergePatch(f.db, pausePatch) // so that the operator does not write the status again
+	f.awaitEvent("Paused")
+	dropStatus := client.RawPatch(types.MergePatchType, []byte(`{"status":null}`))
+	harness.Must(t, live.Status().Patch(t.Context(), f.db, dropStatus))
+
+	f.deleteDatabaseAndWait()
+
+	f.expectAtProvider(databases{created: 1, remaining: 0})
 }
 
+// If the database vanishes at the provider, the operator reports that. An empty replacement would
+// hide the loss of the data.
 func TestLostDatabaseIsNotReplaced(t *testing.T) {
-	w := newWorldWith(t, 2*time.Second)
-	w.create()
-	w.await(healthy)
-	w.fake.Reset()
-	w.await("Lost")
-	must(t, live.Delete(t.Context(), w.db))
-	w.awaitGone(w.db)
-	w.wantAtProvider(0, 0)
+	f := newFixtureWithCreateWait(t, 2*time.Second)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+
+	f.fake.Reset() // also resets the count of creations
+
+	f.awaitReadyReason("Lost")
+	f.deleteDatabaseAndWait()
+	f.expectAtProvider(databases{created: 0, remaining: 0})
 }

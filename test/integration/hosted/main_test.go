@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package hosted_test runs examples/hosted on a real API server, with the fake of its provider.
+// The comment of TestFaults explains its generated cases.
 package hosted_test
 
 import (
@@ -31,6 +32,7 @@ import (
 	"github.com/wherry-dev/wherry/examples/hosted/api"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/envtest"
@@ -38,22 +40,21 @@ import (
 )
 
 const (
-	example = "../../../examples/hosted"
-	crds    = example + "/api"
-	poll    = 500 * time.Millisecond
+	exampleDir   = "../../../examples/hosted"
+	crdDir       = exampleDir + "/api"
+	pollInterval = 500 * time.Millisecond // how often the operator asks the provider
 )
 
 var (
-	must    = harness.Must
 	scheme  = apiutil.DefaultScheme()
-	cluster = &envtest.Environment{CRDDirectoryPaths: []string{crds}}
-	config  *rest.Config
-	live    client.Client
+	cluster = &envtest.Environment{CRDDirectoryPaths: []string{crdDir}}
+	config  *rest.Config  // has all permissions
+	live    client.Client // has no cache
 )
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(logr.Discard())
-	// The tests mostly wait. The command line is read later, and wins.
+	// The tests mostly wait, so run four at once. A -parallel flag overrides this.
 	if err := errors.Join(api.AddToScheme(scheme), flag.Set("test.parallel", "4")); err != nil {
 		panic(err)
 	}
@@ -64,14 +65,18 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-func options() ctrl.Options {
+// managerOptions returns the options of a manager that does not cache Secrets.
+func managerOptions() ctrl.Options {
 	return ctrl.Options{
-		Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"},
-		Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
+		Scheme:  scheme,
+		Metrics: metricsserver.Options{BindAddress: "0"},
+		Client:  client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
 	}
 }
 
-func samples(namespace string) (*corev1.Secret, *api.Database) {
+// newCredentialsAndDatabase returns a Secret with the provider's token, and a Database that uses
+// it.
+func newCredentialsAndDatabase(namespace string) (*corev1.Secret, *api.Database) {
 	credentials := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: namespace, Name: "provider"}}
 	credentials.StringData = map[string]string{"token": provider.FakeToken}
 	db := &api.Database{ObjectMeta: ctrl.ObjectMeta{Namespace: namespace, Name: "shop"}}
@@ -79,125 +84,142 @@ func samples(namespace string) (*corev1.Secret, *api.Database) {
 	return credentials, db
 }
 
-// world has a namespace with credentials, a provider and an operator. db is not created yet.
-type world struct {
+// fixture is a namespace with credentials, a fake provider and a running operator.
+type fixture struct {
 	*testing.T
 	fake        provider.Fake
-	db          *api.Database
+	db          *api.Database // does not exist until createDatabase is called
 	credentials *corev1.Secret
 	page        *debugpage.Page
 
-	mu        sync.Mutex
-	requests  []time.Time
-	intercept func(http.ResponseWriter, *http.Request) (answered bool)
+	mu           sync.Mutex
+	requestTimes []time.Time // when the provider got each request
+	intercept    func(http.ResponseWriter, *http.Request) (answered bool)
 }
 
-// newWorld has an operator that waits for an unclear creation longer than any test does.
-func newWorld(t *testing.T) *world { return newWorldWith(t, time.Hour) }
+// newFixture returns a fixture whose CreateWait is longer than any test.
+func newFixture(t *testing.T) *fixture { return newFixtureWithCreateWait(t, time.Hour) }
 
-func newWorldWith(t *testing.T, createWait time.Duration) *world {
+// newFixtureWithCreateWait marks the test as parallel, and starts the provider and the operator.
+// createWait is how long the operator waits for a creation whose outcome it does not know.
+func newFixtureWithCreateWait(t *testing.T, createWait time.Duration) *fixture {
 	t.Parallel()
 	namespace := &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{GenerateName: "hosted-"}}
-	must(t, live.Create(t.Context(), namespace))
-	w := &world{T: t}
-	w.credentials, w.db = samples(namespace.Name)
-	must(t, live.Create(t.Context(), w.credentials))
-	server := httptest.NewServer(w)
+	harness.Must(t, live.Create(t.Context(), namespace))
+	f := &fixture{T: t}
+	f.credentials, f.db = newCredentialsAndDatabase(namespace.Name)
+	harness.Must(t, live.Create(t.Context(), f.credentials))
+	server := httptest.NewServer(f)
 	t.Cleanup(server.Close)
 
-	w.page = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
-	o := options()
-	o.Controller.DebugPage = w.page
-	o.Cache.DefaultNamespaces = map[string]cache.Config{namespace.Name: {}}
-	mgr, err := ctrl.NewManager(config, o)
-	must(t, err)
+	f.page = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+	options := managerOptions()
+	options.Controller.DebugPage = f.page
+	options.Cache.DefaultNamespaces = map[string]cache.Config{namespace.Name: {}}
+	mgr, err := ctrl.NewManager(config, options)
+	harness.Must(t, err)
 	r := &reconciler.Reconciler{
-		Client: mgr.GetClient(), Provider: &provider.Client{URL: server.URL, HTTP: &http.Client{Timeout: harness.Timeout}},
-		Cluster: "test", Poll: poll, CreateWait: createWait,
+		Client:     mgr.GetClient(),
+		Provider:   &provider.Client{URL: server.URL, HTTP: &http.Client{Timeout: harness.Timeout}},
+		Cluster:    "test",
+		Poll:       pollInterval,
+		CreateWait: createWait,
 	}
-	must(t, r.SetupWithManager(mgr))
+	harness.Must(t, r.SetupWithManager(mgr))
+
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(t.Context()) }()
-	t.Cleanup(func() { must(t, <-ended) })
-	return w
+	t.Cleanup(func() { harness.Must(t, <-ended) })
+	return f
 }
 
-func (w *world) ServeHTTP(res http.ResponseWriter, req *http.Request) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.requests = append(w.requests, time.Now())
-	if w.intercept == nil || !w.intercept(res, req) {
-		w.fake.ServeHTTP(res, req)
+// ServeHTTP records a request, and passes it to the fake provider unless the test intercepts it.
+func (f *fixture) ServeHTTP(res http.ResponseWriter, req *http.Request) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.requestTimes = append(f.requestTimes, time.Now())
+	if f.intercept == nil || !f.intercept(res, req) {
+		f.fake.ServeHTTP(res, req)
 	}
 }
 
-// answerWith has a function see each request first. It runs with w.mu locked.
-func (w *world) answerWith(intercept func(http.ResponseWriter, *http.Request) (answered bool)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.intercept = intercept
+// interceptRequests sets a function that can answer requests in place of the provider. It runs with
+// f.mu locked. Pass nil to remove it.
+func (f *fixture) interceptRequests(intercept func(http.ResponseWriter, *http.Request) (answered bool)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.intercept = intercept
 }
 
-func (w *world) count() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.requests)
+func (f *fixture) requestCount() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.requestTimes)
 }
 
-func (w *world) awaitRequests(more int) {
-	w.Helper()
-	want := w.count() + more
-	harness.Within(w, harness.Timeout, "requests to the provider", func() bool { return w.count() >= want })
+// awaitMoreRequests waits until the provider has received this many further requests.
+func (f *fixture) awaitMoreRequests(more int) {
+	f.Helper()
+	want := f.requestCount() + more
+	harness.Within(f, harness.Timeout, "requests to the provider", func() bool { return f.requestCount() >= want })
 }
 
-func (w *world) create() {
-	w.Helper()
-	must(w, live.Create(w.Context(), w.db))
+func (f *fixture) createDatabase() {
+	f.Helper()
+	harness.Must(f, live.Create(f.Context(), f.db))
 }
 
-func (w *world) patch(obj client.Object, patch string) {
-	w.Helper()
-	must(w, live.Patch(w.Context(), obj, client.RawPatch(types.MergePatchType, []byte(patch))))
+// deleteDatabaseAndWait deletes the Database object, and waits until its clean-up has finished.
+func (f *fixture) deleteDatabaseAndWait() {
+	f.Helper()
+	harness.Must(f, live.Delete(f.Context(), f.db))
+	f.awaitGone(f.db)
 }
 
-// await waits until the condition Ready has a reason for the current generation.
-func (w *world) await(reason string) {
-	w.Helper()
-	harness.Eventually(w, "the reason "+reason, func() error {
-		must(w, live.Get(w.Context(), client.ObjectKeyFromObject(w.db), w.db))
-		c := meta.FindStatusCondition(w.db.Status.Conditions, "Ready")
-		if c == nil || c.Reason != reason || c.ObservedGeneration != w.db.Generation {
-			return fmt.Errorf("the status is %+v", w.db.Status)
+func (f *fixture) mergePatch(obj client.Object, patch string) {
+	f.Helper()
+	harness.Must(f, live.Patch(f.Context(), obj, client.RawPatch(types.MergePatchType, []byte(patch))))
+}
+
+// awaitReadyReason waits until the condition Ready has a reason for the current generation.
+func (f *fixture) awaitReadyReason(reason string) {
+	f.Helper()
+	harness.Eventually(f, "the reason "+reason, func() error {
+		harness.Must(f, live.Get(f.Context(), client.ObjectKeyFromObject(f.db), f.db))
+		ready := meta.FindStatusCondition(f.db.Status.Conditions, "Ready")
+		isCurrent := ready != nil && ready.ObservedGeneration == f.db.Generation
+		if !isCurrent || ready.Reason != reason {
+			return fmt.Errorf("the status is %+v", f.db.Status)
 		}
 		return nil
 	})
 }
 
-func (w *world) awaitGone(obj client.Object) {
-	w.Helper()
-	harness.Eventually(w, obj.GetName()+" is gone", func() error {
-		err := live.Get(w.Context(), client.ObjectKeyFromObject(obj), obj)
+func (f *fixture) awaitGone(obj client.Object) {
+	f.Helper()
+	harness.Eventually(f, obj.GetName()+" is gone", func() error {
+		err := live.Get(f.Context(), client.ObjectKeyFromObject(obj), obj)
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
-		return fmt.Errorf("%v, %+v", err, obj)
+		return fmt.Errorf("got error %v and the object %+v, want NotFound", err, obj)
 	})
 }
 
-func (w *world) secret(name string) *corev1.Secret {
-	w.Helper()
+func (f *fixture) readSecret(name string) *corev1.Secret {
+	f.Helper()
 	secret := &corev1.Secret{}
-	must(w, live.Get(w.Context(), client.ObjectKey{Namespace: w.db.Namespace, Name: name}, secret))
+	harness.Must(f, live.Get(f.Context(), client.ObjectKey{Namespace: f.db.Namespace, Name: name}, secret))
 	return secret
 }
 
 // awaitEvent waits for an event with this reason, and returns the notes of all of them.
-func (w *world) awaitEvent(reason string) string {
-	w.Helper()
+func (f *fixture) awaitEvent(reason string) string {
+	f.Helper()
 	var notes []string
-	harness.Within(w, harness.Timeout, "the event "+reason, func() bool {
+	harness.Within(f, harness.Timeout, "the event "+reason, func() bool {
 		var all eventsv1.EventList
-		must(w, live.List(w.Context(), &all, client.InNamespace(w.db.Namespace)))
+		harness.Must(f, live.List(f.Context(), &all, client.InNamespace(f.db.Namespace)))
 		for _, e := range all.Items {
 			if e.Reason == reason {
 				notes = append(notes, e.Note)
@@ -208,18 +230,20 @@ func (w *world) awaitEvent(reason string) string {
 	return strings.Join(notes, "; ")
 }
 
-func (w *world) wantAtProvider(created, left int) {
-	w.Helper()
-	if w.fake.Created() != created || len(w.fake.Databases()) != left {
-		w.Errorf("%d databases were created and these are left: %+v; want %d and %d", w.fake.Created(), w.fake.Databases(), created, left)
-	}
+// databases counts the databases that the provider has ever created, and those that it still has.
+type databases struct{ created, remaining int }
+
+func (f *fixture) expectAtProvider(want databases) {
+	f.Helper()
+	got := databases{created: f.fake.Created(), remaining: len(f.fake.Databases())}
+	expect.Equal(f, "databases at the provider", got, want)
 }
 
-// awaitConnection waits until the connection Secret opens the database.
-func (w *world) awaitConnection() {
-	w.Helper()
-	harness.Within(w, harness.Timeout, "the connection Secret fits the database", func() bool {
-		db, secret := w.fake.Databases()[0], w.secret("shop-connection")
+// awaitConnection waits until the connection Secret has the host and the password of the database.
+func (f *fixture) awaitConnection() {
+	f.Helper()
+	harness.Within(f, harness.Timeout, "the connection Secret fits the database", func() bool {
+		db, secret := f.fake.Databases()[0], f.readSecret("shop-connection")
 		return string(secret.Data["password"]) == db.Password && string(secret.Data["host"]) == db.Host
 	})
 }

@@ -4,7 +4,7 @@
 package hosted_test
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 
@@ -15,40 +15,56 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/hosted/api"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/manifest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestCRDWithoutConditions has the example's kind in another group, with a CRD from before the kind had conditions.
+// installCRDWithoutConditions installs a copy of the example's CRD that lacks status.conditions.
+// The copy has its own API group, so it does not affect other tests.
+func installCRDWithoutConditions(t *testing.T, group string) {
+	t.Helper()
+	documents, err := manifest.Read(crdDir + "/crd.yaml")
+	harness.Must(t, err)
+	crd := &unstructured.Unstructured{}
+	harness.Must(t, documents[0].Into(crd))
+
+	versions, _, err := unstructured.NestedSlice(crd.Object, "spec", "versions")
+	harness.Must(t, err)
+	version := versions[0].(map[string]any)
+	unstructured.RemoveNestedField(version,
+		"schema", "openAPIV3Schema", "properties", "status", "properties", "conditions")
+	harness.Must(t, unstructured.SetNestedSlice(crd.Object, versions, "spec", "versions"))
+
+	crd.SetName("databases." + group)
+	harness.Must(t, unstructured.SetNestedField(crd.Object, group, "spec", "group"))
+	harness.Must(t, live.Create(t.Context(), crd))
+}
+
+// Before keep.External creates something, it records the attempt in a condition, so that a crash
+// cannot lead to a duplicate. If an outdated CRD drops that condition, it must create nothing.
 func TestCRDWithoutConditions(t *testing.T) {
 	t.Parallel()
 	const group = "outdated.example.com"
-	documents, err := manifest.Read(crds + "/crd.yaml")
-	must(t, err)
-	crd := &unstructured.Unstructured{}
-	must(t, documents[0].Into(crd))
-	crd.SetName("databases." + group)
-	versions, _, err := unstructured.NestedSlice(crd.Object, "spec", "versions")
-	must(t, err)
-	version := versions[0].(map[string]any)
-	unstructured.RemoveNestedField(version, "schema", "openAPIV3Schema", "properties", "status", "properties", "conditions")
-	must(t, unstructured.SetNestedSlice(crd.Object, versions, "spec", "versions"))
-	must(t, unstructured.SetNestedField(crd.Object, group, "spec", "group"))
-	must(t, live.Create(t.Context(), crd))
-
-	types := runtime.NewScheme()
-	types.AddKnownTypes(schema.GroupVersion{Group: group, Version: "v1"}, &api.Database{})
-	c, err := client.New(config, client.Options{Scheme: types})
-	must(t, err)
-	_, db := samples("default")
+	installCRDWithoutConditions(t, group)
+	outdatedScheme := runtime.NewScheme()
+	outdatedScheme.AddKnownTypes(schema.GroupVersion{Group: group, Version: "v1"}, &api.Database{})
+	c, err := client.New(config, client.Options{Scheme: outdatedScheme})
+	harness.Must(t, err)
+	_, db := newCredentialsAndDatabase("default")
 	harness.Eventually(t, "the CRD is served", func() error { return c.Create(t.Context(), db) })
 
-	thing := keep.External[string]{Condition: "Created", Find: func() (*string, error) { return nil, nil }, CreateWait: time.Hour}
-	_, err = thing.Ensure(t.Context(), c, db, func() error {
-		t.Error("a creation was sent without a stored note")
+	external := keep.External[string]{
+		Condition:  "Created",
+		Find:       func() (*string, error) { return nil, nil }, // it does not exist yet
+		CreateWait: time.Hour,
+	}
+	created := false
+	_, err = external.Ensure(t.Context(), c, db, func() error {
+		created = true
 		return nil
 	})
-	if err == nil || !strings.Contains(err.Error(), "install a CRD that has status.conditions") {
-		t.Errorf("got %v", err)
-	}
+
+	expect.Equal(t, "the resource was created", created, false)
+	expect.Contains(t, "error of Ensure", fmt.Sprint(err), "install a CRD that has status.conditions")
 }

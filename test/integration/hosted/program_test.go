@@ -13,35 +13,59 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/manifest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestProgram does what the comment of the command says. It is not parallel, because the program watches all namespaces.
+// TestProgram builds and runs the example. Its sample.yaml must become ready, and can be deleted
+// again. The test is not parallel, because the program watches all namespaces.
 func TestProgram(t *testing.T) {
-	program, kubeconfig := filepath.Join(t.TempDir(), "hosted"), filepath.Join(t.TempDir(), "kubeconfig")
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "github.com/wherry-dev/wherry/examples/hosted")
-	build.Stderr = t.Output()
-	must(t, build.Run(), os.WriteFile(kubeconfig, cluster.KubeConfig, 0o600))
-	operator := exec.Command(program)
-	operator.Env, operator.Stderr = append(os.Environ(), "KUBECONFIG="+kubeconfig), t.Output()
-	must(t, operator.Start())
-	defer func() { must(t, operator.Process.Signal(os.Interrupt), operator.Wait()) }()
+	startProgram(t)
+	// This fixture starts nothing. It only names the objects of sample.yaml, to wait for them.
+	f := &fixture{T: t}
+	f.credentials, f.db = newCredentialsAndDatabase("default")
 
-	documents, err := manifest.Read(example + "/sample.yaml")
-	must(t, err)
+	objects := createSample(t)
+	f.awaitReadyReason("Reconciled")
+
+	for _, obj := range objects {
+		harness.Must(t, live.Delete(t.Context(), obj))
+	}
+	f.awaitGone(f.db)
+	f.awaitGone(f.credentials)
+}
+
+// startProgram builds the example, and runs it until the test ends. It must then exit cleanly.
+func startProgram(t *testing.T) {
+	t.Helper()
+	const mainPackage = "github.com/wherry-dev/wherry/examples/hosted"
+	program := filepath.Join(t.TempDir(), "hosted")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, mainPackage)
+	build.Stderr = t.Output()
+	harness.Must(t, build.Run())
+
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	harness.Must(t, os.WriteFile(kubeconfig, cluster.KubeConfig, 0o600))
+
+	operator := exec.Command(program)
+	operator.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
+	operator.Stderr = t.Output()
+	harness.Must(t, operator.Start())
+	t.Cleanup(func() { harness.Must(t, operator.Process.Signal(os.Interrupt), operator.Wait()) })
+}
+
+// createSample creates the objects of sample.yaml, which must have no unknown fields.
+func createSample(t *testing.T) []client.Object {
+	t.Helper()
+	documents, err := manifest.Read(exampleDir + "/sample.yaml")
+	harness.Must(t, err)
+
 	var objects []client.Object
 	for _, document := range documents {
 		obj := &unstructured.Unstructured{}
-		must(t, document.Into(obj))
+		harness.Must(t, document.Into(obj))
 		obj.SetNamespace("default")
-		must(t, live.Create(t.Context(), obj, client.FieldValidation("Strict")))
+		harness.Must(t, live.Create(t.Context(), obj, client.FieldValidation("Strict")))
 		objects = append(objects, obj)
 	}
-	w := &world{T: t}
-	w.credentials, w.db = samples("default")
-	w.await(healthy)
-	for _, obj := range objects {
-		must(t, live.Delete(t.Context(), obj))
-	}
-	w.awaitGone(w.db)
-	w.awaitGone(w.credentials)
+	return objects
 }
