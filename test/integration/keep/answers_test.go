@@ -8,13 +8,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -23,120 +20,175 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// answersFile has the errors from which package rejection is tested, by the name of the case and the version of the server.
+// Package controller/keep/internal/rejection interprets the API server's errors, and its unit tests
+// use errors that were recorded in answersFile. This file checks those against a real server.
+//
+// A case is an apply that the server rejects. It passes if the error's code, reason and causes
+// match a recording of that case from any Kubernetes version. To add a case, extend
+// rejectedApplies, run TestRecordedAnswersAreReal with -record, and then run the tests of package
+// rejection.
 const answersFile = "../../../controller/keep/internal/rejection/testdata/answers.json"
 
 var record = flag.Bool("record", false, "store this server's answers in "+answersFile)
 
-// rejectedApply is an apply over an object that somebody else has created. Both are the same YAML, with pairs of texts replaced.
-type rejectedApply struct {
-	yaml         string
-	theirs, ours []string
-}
-
-func rejectedApplies() map[string]rejectedApply {
-	const (
-		budget = `{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 1, selector: {}}}`
-		pod    = `{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: "web:1"}]}}`
-		probe  = "httpGet: {port: 80}"
-	)
-	nodePort := strings.NewReplacer("selector", "type: NodePort, selector", "port: 80", "port: 80, nodePort: 30008").Replace(serviceYAML)
-	return map[string]rejectedApply{
-		"probe":              {webYAML, []string{probe, "tcpSocket: {port: 80}"}, nil},
-		"probe and selector": {webYAML, []string{probe, "tcpSocket: {port: 80}", "app: web", "app: x", "app: web", "app: x"}, nil},
-		"variable":           {webYAML, []string{"valueFrom: {fieldRef: {fieldPath: metadata.name}}", "value: x"}, nil},
-		"mounted volume":     {commonYAML, []string{"emptyDir: {}", "hostPath: {path: /x}"}, nil},
-		"privileged":         {commonYAML, []string{"allowPrivilegeEscalation: false", "privileged: true"}, nil},
-		"surge":              {commonYAML, []string{"maxUnavailable: 0", "maxSurge: 0"}, nil},
-		"strategy":           {webYAML, nil, []string{"replicas", "strategy: {type: Recreate}, replicas"}},
-		"limit":              {webYAML, nil, []string{`limits: {cpu: "1"}`, `requests: {cpu: "2"}`}},
-		"port":               {serviceYAML, []string{"80", "81"}, nil},
-		"node port":          {nodePort, []string{"port: 80", "port: 81", "http", "old"}, nil},
-		"budget":             {budget, []string{"minAvailable", "maxUnavailable"}, nil},
-		"pod":                {pod, nil, []string{"image", "args: [x], image"}},
-		"job":                {jobYAML, nil, []string{"migrate:1", "migrate:2"}},
-		"template of a PVC":  {databaseYAML, nil, []string{"1Gi", "2Gi"}},
-		"unbound PVC":        {claimYAML, nil, []string{"1Gi", "2Gi"}},
-		"unknown field":      {webYAML, nil, []string{"replicas", "replikas"}},
-		"malformed quantity": {webYAML, nil, []string{`cpu: "1"`, "cpu: much"}},
-		"other UID":          {secretYAML, nil, []string{"login", "login, uid: other"}},
-		"other version":      {secretYAML, nil, []string{"login", `login, resourceVersion: "1"`}},
-		"missing namespace":  {secretYAML, nil, []string{"login", "login, namespace: missing"}},
-	}
-}
-
-func (f *fixture) applyDirectly(text string, changes ...string) error {
-	obj := f.object(text, changes...)
-	data, err := json.Marshal(obj)
-	f.must(err)
-	return live.Patch(f.Context(), obj, client.RawPatch(types.ApplyPatchType, data), client.FieldOwner("operator"), client.ForceOwnership)
-}
-
-// collectAnswers returns the server's error for each case.
-func (f *fixture) collectAnswers() map[string]error {
-	answers := map[string]error{}
-	for name, test := range rejectedApplies() {
-		f := newNamespace(f.T)
-		f.must(live.Create(f.Context(), f.object(test.yaml, test.theirs...)))
-		answers[name] = f.applyDirectly(test.yaml, test.ours...)
-	}
-
-	const site = `{apiVersion: example.com/v1, kind: Site, metadata: {name: b}, spec: {image: x, pages: {home: hello}}}`
-	f.must(f.applyDirectly(site))
-	answers["emptied object"] = f.applyDirectly(site, "{home: hello}", "{}")
-
-	f.must(live.Create(f.Context(), f.object(claimYAML)))
-	f.bind(f.object(claimYAML))
-	answers["PVC without expansion"] = f.applyDirectly(claimYAML, "1Gi", "2Gi")
-
-	restricted := &corev1.Namespace{}
-	restricted.Name, restricted.Labels = f.ns+"-restricted", map[string]string{"pod-security.kubernetes.io/enforce": "baseline"}
-	f.must(live.Create(f.Context(), restricted))
-	answers["pod security"] = f.applyDirectly(`{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: NS-restricted},
-		spec: {hostPID: true, containers: [{name: web, image: "web:1"}]}}`)
-	return answers
-}
-
-// outline leaves out the messages, which have names and addresses in them.
-func outline(status metav1.Status) string {
-	var causes []string
-	if status.Details != nil {
-		for _, cause := range status.Details.Causes {
-			causes = append(causes, fmt.Sprint(cause.Field, " ", cause.Type))
-		}
-	}
-	return fmt.Sprint(status.Code, " ", status.Reason, " ", causes)
-}
+// answersByVersion has the recorded errors of one case, by a Kubernetes version such as "1.29".
+type answersByVersion map[string]metav1.Status
 
 func TestRecordedAnswersAreReal(t *testing.T) {
 	f := newFixture(t)
 	data, err := os.ReadFile(answersFile)
 	f.must(err)
-	var recorded map[string]map[string]metav1.Status
+	var recorded map[string]answersByVersion
 	f.must(json.Unmarshal(data, &recorded))
-	version, err := discovery.NewDiscoveryClientForConfigOrDie(cfg).ServerVersion()
+	version, err := discovery.NewDiscoveryClientForConfigOrDie(adminConfig).ServerVersion()
 	f.must(err)
 
-	for name, answer := range f.collectAnswers() {
-		got, isStatus := errors.AsType[*apierrors.StatusError](answer)
-		if !isStatus {
-			t.Errorf("%s: got %v, want an error of the server", name, answer)
+	for name, applyErr := range f.provokeRejections() {
+		statusErr, ok := errors.AsType[*apierrors.StatusError](applyErr)
+		if !ok {
+			t.Errorf("%s: got %v, want an error from the API server", name, applyErr)
 			continue
 		}
 		if *record {
-			byVersion := map[string]metav1.Status{}
-			maps.Copy(byVersion, recorded[name])
-			byVersion[version.Major+"."+version.Minor] = got.ErrStatus
-			recorded[name] = byVersion
+			if recorded[name] == nil {
+				recorded[name] = answersByVersion{}
+			}
+			recorded[name][version.Major+"."+version.Minor] = statusErr.ErrStatus
 		}
-		isSame := func(status metav1.Status) bool { return outline(status) == outline(got.ErrStatus) }
-		if !slices.ContainsFunc(slices.Collect(maps.Values(recorded[name])), isSame) {
-			t.Errorf("%s: the answer %s is new: run this test with -record, and then the tests of package rejection", name, outline(got.ErrStatus))
+
+		var known []string
+		for _, status := range recorded[name] {
+			known = append(known, summarizeStatus(status))
+		}
+		if got := summarizeStatus(statusErr.ErrStatus); !slices.Contains(known, got) {
+			t.Errorf("%s: got the answer %q, want one of %q: "+
+				"run this test with -record, and then the tests of package rejection", name, got, known)
 		}
 	}
+
 	if *record {
 		data, err = json.MarshalIndent(recorded, "", " ")
 		f.must(err)
 		f.must(os.WriteFile(answersFile, append(data, '\n'), 0o644))
 	}
+}
+
+// summarizeStatus leaves out the messages, whose names and addresses differ between runs.
+func summarizeStatus(status metav1.Status) string {
+	var causes []string
+	if status.Details != nil {
+		for _, cause := range status.Details.Causes {
+			causes = append(causes, fmt.Sprintf("%s %s", cause.Field, cause.Type))
+		}
+	}
+	return fmt.Sprintf("%d %s %v", status.Code, status.Reason, causes)
+}
+
+var (
+	tcpProbeDeploymentYAML = deploymentYAML.with(firstContainer+".livenessProbe", "{tcpSocket: {port: 80}}")
+	nodePortServiceYAML    = serviceYAML.with("spec.type", "NodePort")
+)
+
+// rejectedApplies are the cases in which the operator applies a manifest over an object that
+// someone else has created.
+var rejectedApplies = map[string]struct{ existing, applied manifest }{
+	// Both manifests are valid, but the result of merging them is not.
+	"probe": {existing: tcpProbeDeploymentYAML, applied: deploymentYAML},
+	"probe and selector": {
+		existing: tcpProbeDeploymentYAML.
+			with("spec.selector.matchLabels.app", "x").
+			with("spec.template.metadata.labels.app", "x"),
+		applied: deploymentYAML,
+	},
+	"variable": {
+		existing: deploymentYAML.with(firstContainer+".env.0", "{name: POD, value: x}"),
+		applied:  deploymentYAML, // has valueFrom
+	},
+	"mounted volume": {
+		existing: productionDeploymentYAML.with(podSpec+".volumes.0", "{name: tmp, hostPath: {path: /x}}"),
+		applied:  productionDeploymentYAML, // has emptyDir
+	},
+	"privileged": {
+		existing: productionDeploymentYAML.with(firstContainer+".securityContext", "{privileged: true}"),
+		applied:  productionDeploymentYAML, // forbids privilege escalation
+	},
+	"surge": {
+		existing: productionDeploymentYAML.with("spec.strategy.rollingUpdate", "{maxSurge: 0}"),
+		applied:  productionDeploymentYAML, // has maxUnavailable: 0
+	},
+	"strategy": {
+		existing: deploymentYAML, // gets a default for rollingUpdate
+		applied:  deploymentYAML.with("spec.strategy", "{type: Recreate}"),
+	},
+	"limit": {
+		existing: deploymentYAML, // has a limit of 1 CPU
+		applied:  deploymentYAML.with(firstContainer+".resources", `{requests: {cpu: "2"}}`),
+	},
+	"port": {
+		existing: serviceYAML.with("spec.ports.0.port", "81"),
+		applied:  serviceYAML, // has port 80 under the same name
+	},
+	"node port": {
+		existing: nodePortServiceYAML.with("spec.ports", "[{name: old, port: 81, nodePort: 30008}]"),
+		applied:  nodePortServiceYAML.with("spec.ports", "[{name: http, port: 80, nodePort: 30008}]"),
+	},
+	"budget": {
+		existing: pdbYAML.without("spec.minAvailable").with("spec.maxUnavailable", "1"),
+		applied:  pdbYAML,
+	},
+
+	// An immutable field changes.
+	"pod":               {existing: podYAML, applied: podYAML.with("spec.containers.0.args", "[x]")},
+	"job":               {existing: jobYAML, applied: jobYAML.with(firstContainer+".image", "migrate:2")},
+	"template of a PVC": {existing: statefulSetYAML, applied: statefulSetYAML.with(claimTemplateSize, "2Gi")},
+	"unbound PVC":       {existing: pvcYAML, applied: pvcYAML.with(pvcSize, "2Gi")},
+
+	// The applied manifest is malformed.
+	"unknown field": {
+		existing: deploymentYAML,
+		applied:  deploymentYAML.without("spec.replicas").with("spec.replikas", "1"),
+	},
+	"malformed quantity": {
+		existing: deploymentYAML,
+		applied:  deploymentYAML.with(firstContainer+".resources.limits.cpu", "much"),
+	},
+
+	// A precondition fails.
+	"other UID":         {existing: secretYAML, applied: secretYAML.with("metadata.uid", "other")},
+	"other version":     {existing: secretYAML, applied: secretYAML.with("metadata.resourceVersion", `"1"`)},
+	"missing namespace": {existing: secretYAML, applied: secretYAML.with("metadata.namespace", "missing")},
+}
+
+// provokeRejections returns the server's error for each of rejectedApplies, and for three cases
+// that need another setup.
+func (f *fixture) provokeRejections() map[string]error {
+	errs := map[string]error{}
+	for name, test := range rejectedApplies {
+		isolated := newSerialFixture(f.T)
+		isolated.create(isolated.object(test.existing))
+		errs[name] = isolated.serverSideApply(test.applied)
+	}
+
+	f.must(f.serverSideApply(childSiteYAML.with("spec.pages", "{home: hello}")))
+	errs["emptied object"] = f.serverSideApply(childSiteYAML.with("spec.pages", "{}"))
+
+	f.create(f.object(pvcYAML))
+	f.bind(f.object(pvcYAML))
+	errs["PVC without expansion"] = f.serverSideApply(pvcYAML.with(pvcSize, "2Gi"))
+
+	restricted := namespaceNamed(f.ns + "-restricted")
+	restricted.Labels = map[string]string{"pod-security.kubernetes.io/enforce": "baseline"}
+	f.create(restricted)
+	forbiddenPod := podYAML.with("metadata.namespace", restricted.Name).with("spec.hostPID", "true")
+	errs["pod security"] = f.serverSideApply(forbiddenPod)
+	return errs
+}
+
+// serverSideApply applies m without package keep, so the error is the server's own.
+func (f *fixture) serverSideApply(m manifest) error {
+	obj := f.object(m)
+	data, err := json.Marshal(obj)
+	f.must(err)
+	patch := client.RawPatch(types.ApplyPatchType, data)
+	return liveClient.Patch(f.Context(), obj, patch, client.FieldOwner("operator"), client.ForceOwnership)
 }

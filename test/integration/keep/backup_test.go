@@ -9,30 +9,44 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
+// A user who backs up a child by copying it also copies its labels and its owner reference.
+// Pruning must delete the original, and leave the copy alone.
 func TestBackupsStayWhileTheOwnerLives(t *testing.T) {
-	for name, clusterScoped := range map[string]bool{"under another name": false, "in another team's namespace": true} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			var owner client.Object = f.site
-			namespace, suffix := f.ns, "-backup"
-			if clusterScoped {
-				_, owner = f.withHolders()
-				namespace, suffix = newNamespace(t).ns, ""
-			}
-			for _, text := range []string{claimYAML, secretYAML, webYAML, databaseYAML} {
-				f.must(everything.Apply(t.Context(), live, owner, f.object(text)))
-				backup := f.stored(text)
-				backup.SetNamespace(namespace)
-				backup.SetName(backup.GetName() + suffix)
-				backup.SetResourceVersion("")
-				f.must(live.Create(t.Context(), backup))
+	t.Run("under another name", func(t *testing.T) {
+		f := newFixture(t)
 
-				f.must(everything.Apply(t.Context(), live, owner))
-				f.wantUnchanged(backup)
-				if child := f.object(text); f.exists(child) && child.GetDeletionTimestamp() == nil {
-					t.Errorf("the original %s was not pruned", child.GetKind())
-				}
-			}
+		testPruningSparesBackups(f, f.site, func(backup client.Object) {
+			backup.SetName(backup.GetName() + "-backup")
 		})
+	})
+
+	t.Run("in another team's namespace", func(t *testing.T) {
+		f := newFixture(t)
+		owner := f.clusterScopedOwner() // its reference is valid in both namespaces
+		otherNamespace := newSerialFixture(t).ns
+
+		testPruningSparesBackups(f, owner, func(backup client.Object) {
+			backup.SetNamespace(otherNamespace)
+		})
+	})
+}
+
+// testPruningSparesBackups applies, copies and prunes children of several kinds. relocate gives
+// each copy its new name or namespace.
+func testPruningSparesBackups(f *fixture, owner client.Object, relocate func(backup client.Object)) {
+	for _, childYAML := range []manifest{pvcYAML, secretYAML, deploymentYAML, statefulSetYAML} {
+		f.must(defaultSet.Apply(f.Context(), liveClient, owner, f.object(childYAML)))
+		backup := f.getStored(childYAML)
+		relocate(backup)
+		backup.SetResourceVersion("")
+		f.create(backup)
+
+		// An Apply without children prunes all that the owner has.
+		f.must(defaultSet.Apply(f.Context(), liveClient, owner))
+
+		f.wantUnchanged(backup)
+		if original := f.object(childYAML); f.exists(original) {
+			f.wantTerminating(original) // a finalizer delays the deletion of a PVC
+		}
 	}
 }

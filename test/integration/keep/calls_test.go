@@ -6,7 +6,6 @@ package keep_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,204 +17,308 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// reconcileTimes runs work in a controller, and returns its errors.
-func (f *fixture) reconcileTimes(times int, work func(ctx context.Context, round int) error) []error {
-	mgr, results := f.newManager(ctrl.Options{}), make(chan error, times)
-	counting := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
-		if len(results) == times {
-			return ctrl.Result{}, nil
-		}
-		results <- work(ctx, len(results))
-		return ctrl.Result{RequeueAfter: pollInterval}, nil
-	})
-	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(counting))
-	stop := f.start(mgr)
-	f.eventually(func() string { return fmt.Sprint(len(results)) }, fmt.Sprint(times))
-	stop()
-	errs := make([]error, times)
-	for i := range errs {
-		errs[i] = <-results
-	}
-	return errs
-}
+// Each call of Apply prunes the children of its set that it was not given. So several calls in one
+// reconcile can undo each other. Apply refuses that if it would loop or lose data.
 
-// applyInTurn makes one call for each list of pages, until one fails.
-func (f *fixture) applyInTurn(ctx context.Context, calls [][]string) error {
+// separateSetsAdvice is part of the error for calls that undo each other.
+const separateSetsAdvice = "give each call its own FieldOwner"
+
+// applyCalls describes one reconcile. Each item is a call of Apply, with the names of its
+// ConfigMaps.
+type applyCalls [][]string
+
+// makeCalls makes the calls in order, until one fails. Every ConfigMap has the text "x".
+func (f *fixture) makeCalls(ctx context.Context, calls applyCalls) error {
+	set := childSet(&corev1.ConfigMapList{})
 	for _, names := range calls {
-		var pages []client.Object
+		var children []client.Object
 		for _, name := range names {
-			pages = append(pages, f.configMap(name, "x"))
+			children = append(children, f.configMap(name, "x"))
 		}
-		err := setOf(&corev1.ConfigMapList{}).Apply(ctx, live, f.site, pages...)
-		if err != nil {
+		if err := set.Apply(ctx, liveClient, f.site, children...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Programs had to do this before there were stages and rules.
+// An operator may build stages and replacements from several calls, as long as they converge.
 func TestStagesAndReplacementsByHand(t *testing.T) {
-	for name, test := range map[string]struct {
-		rounds [][][]string
-		want   string
+	tests := map[string]struct {
+		reconciles     []applyCalls
+		wantConfigMaps []string
 	}{
-		"a stage is added":    {[][][]string{{{"db"}, {"db", "web"}}, {{"db", "web"}}}, "db=x web=x"},
-		"a stage follows":     {[][][]string{{{"job"}}, {{"job"}, {"web"}}, {{"web"}}}, "web=x"},
-		"a child is replaced": {[][][]string{{{"db", "job"}}, {{"db"}, {"db", "job"}}, {{"db", "job"}}}, "db=x job=x"},
-		"stages follow a replacement": {
-			[][][]string{{{"job"}}, {{}, {"job"}, {"job", "a"}, {"job", "a", "b"}, {"job", "a", "b", "c"}}}, "a=x b=x c=x job=x",
+		"a stage is added": {
+			reconciles: []applyCalls{
+				{{"db"}, {"db", "web"}},
+				{{"db", "web"}},
+			},
+			wantConfigMaps: []string{"db=x", "web=x"},
 		},
-		"a child is run again":   {[][][]string{{{"job"}}, {{"job"}, {}, {"job"}}, {{"job"}}}, "job=x"},
-		"a new one is run again": {[][][]string{{{"job"}, {}, {"job"}}, {{"job"}}}, "job=x"},
-	} {
+		"a stage follows": {
+			reconciles: []applyCalls{
+				{{"job"}},
+				{{"job"}, {"web"}},
+				{{"web"}},
+			},
+			wantConfigMaps: []string{"web=x"},
+		},
+		"a child is replaced": {
+			reconciles: []applyCalls{
+				{{"db", "job"}},
+				{{"db"}, {"db", "job"}}, // prunes "job", and creates it again
+				{{"db", "job"}},
+			},
+			wantConfigMaps: []string{"db=x", "job=x"},
+		},
+		"stages follow a replacement": {
+			reconciles: []applyCalls{
+				{{"job"}},
+				{{}, {"job"}, {"job", "a"}, {"job", "a", "b"}, {"job", "a", "b", "c"}},
+			},
+			wantConfigMaps: []string{"a=x", "b=x", "c=x", "job=x"},
+		},
+		"a child is run again": {
+			reconciles: []applyCalls{
+				{{"job"}},
+				{{"job"}, {}, {"job"}},
+				{{"job"}},
+			},
+			wantConfigMaps: []string{"job=x"},
+		},
+		"a new one is run again": {
+			reconciles: []applyCalls{
+				{{"job"}, {}, {"job"}},
+				{{"job"}},
+			},
+			wantConfigMaps: []string{"job=x"},
+		},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			play := func(ctx context.Context, round int) error { return f.applyInTurn(ctx, test.rounds[round]) }
-			f.equal(f.reconcileTimes(len(test.rounds), play), make([]error, len(test.rounds)))
-			f.equal(f.pages(), test.want)
+
+			next := 0
+			errs := f.reconcileTimes(len(test.reconciles), func(ctx context.Context) error {
+				calls := test.reconciles[next]
+				next++
+				return f.makeCalls(ctx, calls)
+			})
+
+			f.must(errs...)
+			f.wantConfigMaps(test.wantConfigMaps...)
 		})
 	}
 }
 
+// These calls would create and delete "web" in every reconcile. After three deletions, the second
+// call is refused for good.
 func TestCallsThatUndoEachOtherAreStopped(t *testing.T) {
-	for name, test := range map[string]struct {
-		calls [][]string
-		want  string
+	const reconcilesToDetectLoop = 4
+	tests := map[string]struct {
+		calls          applyCalls
+		wantConfigMaps []string
 	}{
-		"more children":  {[][]string{{"db"}, {"db", "web"}}, "db=x"},
-		"fewer children": {[][]string{{"db", "web"}, {"db"}}, "db=x web=x"},
-	} {
+		"more children":  {calls: applyCalls{{"db"}, {"db", "web"}}, wantConfigMaps: []string{"db=x"}},
+		"fewer children": {calls: applyCalls{{"db", "web"}, {"db"}}, wantConfigMaps: []string{"db=x", "web=x"}},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			errs := f.reconcileTimes(8, func(ctx context.Context, _ int) error { return f.applyInTurn(ctx, test.calls) })
-			for _, err := range errs[4:] {
-				f.wantStalled(err, "Refused", "give each call its own FieldOwner")
+
+			errs := f.reconcileTimes(2*reconcilesToDetectLoop, func(ctx context.Context) error {
+				return f.makeCalls(ctx, test.calls)
+			})
+
+			for _, err := range errs[reconcilesToDetectLoop:] {
+				f.wantStalled(err, "Refused", separateSetsAdvice)
 			}
-			f.equal(f.pages(), test.want)
+			f.wantConfigMaps(test.wantConfigMaps...)
 		})
 	}
 }
 
-func TestSecondCallDeletesNoData(t *testing.T) {
-	t.Parallel()
-	for text, rule := range map[string]keep.Rule{secretYAML: keep.Once, claimYAML: ""} {
-		f := newNamespace(t)
-		data := f.object(text)
-		f.must(f.apply(keep.With(data, rule)))
-		errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-			err := everything.Apply(ctx, live, f.site, keep.With(f.object(text), rule))
-			if err != nil {
-				return err
-			}
-			return everything.Apply(ctx, live, f.site)
-		})
-		f.wantStalled(errs[0], "Refused", "would delete the other's "+data.GetKind())
-		f.wantDeleting(f.stored(text), false)
-	}
-}
-
-func TestChildInTwoSets(t *testing.T) {
+// A child with a finalizer is deleted in one reconcile, and created in the next. That is a loop
+// too.
+func TestLoopWithSlowDeletionsIsStopped(t *testing.T) {
 	f := newFixture(t)
-	other := everything
-	other.FieldOwner = "other"
-	page := f.configMap("page", "x")
-	f.must(f.apply(page))
-	for _, err := range f.reconcileTimes(2, func(ctx context.Context, _ int) error {
-		err := everything.Apply(ctx, live, f.site, f.configMap("page", "x"))
-		if err != nil {
+	removeFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
+
+	errs := f.reconcileTimes(10, func(ctx context.Context) error {
+		if err := defaultSet.Apply(ctx, liveClient, f.site); err != nil {
 			return err
 		}
-		return other.Apply(ctx, live, f.site, f.configMap("page", "x"))
-	}) {
+		child := f.configMap("slow", "x")
+		child.Finalizers = []string{"example.com/slow"}
+		err := defaultSet.Apply(ctx, liveClient, f.site, child)
+		if child.DeletionTimestamp != nil {
+			return liveClient.Patch(ctx, child, removeFinalizers) // as the finalizer's controller would
+		}
+		return err
+	})
+
+	lastErr := errs[len(errs)-1]
+	f.wantStalled(lastErr, "Refused", separateSetsAdvice)
+}
+
+// If each call would prune the other's child, the second is refused at once, and in every retry.
+func TestTwoCallsWithOneFieldOwner(t *testing.T) {
+	const attempts = 3
+	f := newFixture(t)
+	mgr := f.newManager(ctrl.Options{})
+	set := childSet(&corev1.ConfigMapList{})
+	errs := make(chan error, attempts)
+	applyTwice := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+		err := set.Apply(ctx, mgr.GetClient(), f.site, f.configMap("first", "1"))
+		if err == nil {
+			err = set.Apply(ctx, mgr.GetClient(), f.site, f.configMap("second", "2"))
+		}
+		if len(errs) < attempts {
+			errs <- err
+		}
+		return ctrl.Result{}, err
+	})
+	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(applyTwice))
+
+	stop := f.start(mgr)
+	f.waitUntilTrue("the controller has retried", func() bool { return len(errs) == attempts })
+	stop()
+
+	for range attempts {
+		f.wantStalled(<-errs, "Refused", separateSetsAdvice)
+	}
+	f.wantConfigMaps("first=1")
+}
+
+func TestSeparateCallsStayRefusedAfterAChangeOfTheSpec(t *testing.T) {
+	f := newFixture(t)
+
+	errs := f.reconcileTimes(2, func(ctx context.Context) error {
+		f.site.Generation++
+		return f.makeCalls(ctx, applyCalls{{"first"}, {"second"}})
+	})
+
+	for _, err := range errs {
+		f.wantStalled(err, "Refused", separateSetsAdvice)
+	}
+	f.wantConfigMaps("first=x")
+}
+
+// A child that holds data is not pruned even once if an earlier call has asked for it.
+func TestSecondCallDeletesNoData(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		kind  string
+		child manifest
+		rule  keep.Rule
+	}{
+		{kind: "Secret", child: secretYAML, rule: keep.Once},
+		{kind: "PersistentVolumeClaim", child: pvcYAML, rule: noRule},
+	}
+	for _, test := range tests {
+		f := newSerialFixture(t)
+		f.mustApplyChild(test.child, test.rule)
+
+		err := f.reconcileOnce(func(ctx context.Context) error {
+			child := keep.With(f.object(test.child), test.rule)
+			if err := defaultSet.Apply(ctx, liveClient, f.site, child); err != nil {
+				return err
+			}
+			return defaultSet.Apply(ctx, liveClient, f.site)
+		})
+
+		f.wantStalled(err, "Refused", "would delete the other's "+test.kind)
+		f.wantNotTerminating(f.getStored(test.child))
+	}
+}
+
+// A StatefulSet counts as data if deleting it also deletes its PVCs.
+func TestSecondCallDeletesNoStatefulSetWithItsPVCs(t *testing.T) {
+	f := newFixture(t)
+	databaseYAML := statefulSetYAML.with("spec.persistentVolumeClaimRetentionPolicy", "{whenDeleted: Delete}")
+	database := f.mustApplyChild(databaseYAML)
+
+	err := f.reconcileOnce(func(ctx context.Context) error {
+		if err := defaultSet.Apply(ctx, liveClient, f.site, f.object(databaseYAML)); err != nil {
+			return err
+		}
+		return defaultSet.Apply(ctx, liveClient, f.site, f.object(secretYAML))
+	})
+
+	f.wantStalled(err, "Refused", "would delete the other's StatefulSet")
+	f.wantUnchanged(database)
+}
+
+// The PVC is protected although the first call is still waiting in an earlier stage.
+func TestSecondCallDeletesNoDataThatTheFirstHasNotReached(t *testing.T) {
+	f := newFixture(t)
+	f.mustApplyChild(pvcYAML)
+
+	err := f.reconcileOnce(func(ctx context.Context) error {
+		neverReady := stage{f.object(deploymentYAML)}
+		firstErr := defaultSet.ApplyStages(ctx, liveClient, f.site, neverReady, stage{f.object(pvcYAML)})
+		secondErr := defaultSet.Apply(ctx, liveClient, f.site, f.object(deploymentYAML))
+		return errors.Join(firstErr, secondErr)
+	})
+
+	f.wantError(err, "would delete the other's PersistentVolumeClaim")
+	f.wantNotTerminating(f.getStored(pvcYAML))
+}
+
+// The second call must not create a PVC that the first would prune in the next reconcile.
+func TestFirstCallWouldDeleteTheDataOfTheSecond(t *testing.T) {
+	f := newFixture(t)
+
+	errs := f.reconcileTimes(2, func(ctx context.Context) error {
+		if err := defaultSet.Apply(ctx, liveClient, f.site, f.object(secretYAML)); err != nil {
+			return err
+		}
+		return defaultSet.Apply(ctx, liveClient, f.site, f.object(secretYAML), f.object(pvcYAML))
+	})
+
+	for _, err := range errs {
+		f.wantStalled(err, "Refused", "would delete the other's PersistentVolumeClaim")
+	}
+	f.wantGone(f.object(pvcYAML))
+}
+
+// Two sets would take a shared child from each other forever, so the second set is refused.
+func TestChildInTwoSets(t *testing.T) {
+	f := newFixture(t)
+	otherSet := keep.Children{FieldOwner: "other", Kinds: defaultSet.Kinds}
+	page := f.configMap("page", "x")
+	f.must(f.applyChildren(page))
+
+	errs := f.reconcileTimes(2, func(ctx context.Context) error {
+		if err := defaultSet.Apply(ctx, liveClient, f.site, f.configMap("page", "x")); err != nil {
+			return err
+		}
+		return otherSet.Apply(ctx, liveClient, f.site, f.configMap("page", "x"))
+	})
+
+	for _, err := range errs {
 		f.wantStalled(err, "Refused", `also in the set "site-operator": pass it to only one`)
 	}
 	f.wantUnchanged(page)
 }
 
+// Two sets may share a retained child, but only while they agree on its content.
 func TestRetainedChildInTwoSets(t *testing.T) {
 	f := newFixture(t)
-	other := everything
-	other.FieldOwner = "other"
-	errs := f.reconcileTimes(2, func(ctx context.Context, round int) error {
-		err := everything.Apply(ctx, live, f.site, keep.With(f.configMap("page", "x"), keep.Retain))
-		if err != nil {
+	otherSet := keep.Children{FieldOwner: "other", Kinds: defaultSet.Kinds}
+	retainedPage := func(text string) client.Object { return keep.With(f.configMap("page", text), keep.Retain) }
+
+	otherText := "x"
+	errs := f.reconcileTimes(2, func(ctx context.Context) error {
+		if err := defaultSet.Apply(ctx, liveClient, f.site, retainedPage("x")); err != nil {
 			return err
 		}
-		return other.Apply(ctx, live, f.site, keep.With(f.configMap("page", []string{"x", "y"}[round]), keep.Retain))
-	})
-	f.must(errs[0])
-	f.wantStalled(errs[1], "Refused", "pass it to only one")
-	f.equal(f.pages(), "page=x")
-}
-
-func TestSeparateCallsStayRefusedAfterAChangeOfTheSpec(t *testing.T) {
-	f := newFixture(t)
-	for _, err := range f.reconcileTimes(2, func(ctx context.Context, _ int) error {
-		f.site.Generation++
-		return f.applyInTurn(ctx, [][]string{{"first"}, {"second"}})
-	}) {
-		f.wantStalled(err, "Refused", "give each call its own FieldOwner")
-	}
-	f.equal(f.pages(), "first=x")
-}
-
-func TestFirstCallWouldDeleteTheDataOfTheSecond(t *testing.T) {
-	f := newFixture(t)
-	for _, err := range f.reconcileTimes(2, func(ctx context.Context, _ int) error {
-		err := everything.Apply(ctx, live, f.site, f.object(secretYAML))
-		if err != nil {
-			return err
-		}
-		return everything.Apply(ctx, live, f.site, f.object(secretYAML), f.object(claimYAML))
-	}) {
-		f.wantStalled(err, "Refused", "would delete the other's PersistentVolumeClaim")
-	}
-	f.wantGone(f.object(claimYAML))
-}
-
-func TestSecondCallDeletesNoDataThatTheFirstHasNotReached(t *testing.T) {
-	f := newFixture(t)
-	pvc := f.object(claimYAML)
-	f.must(f.apply(pvc))
-	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-		waits := everything.ApplyStages(ctx, live, f.site, []client.Object{f.object(webYAML)}, []client.Object{f.object(claimYAML)})
-		return errors.Join(waits, everything.Apply(ctx, live, f.site, f.object(webYAML)))
-	})
-	f.wantError(errs[0], "would delete the other's PersistentVolumeClaim")
-	f.wantDeleting(f.stored(claimYAML), false)
-}
-
-// A child with a finalizer is deleted in one reconcile, and created in the next.
-func TestLoopWithSlowDeletionsIsStopped(t *testing.T) {
-	f := newFixture(t)
-	errs := f.reconcileTimes(10, func(ctx context.Context, _ int) error {
-		slow := f.configMap("slow", "x")
-		slow.Finalizers = []string{"example.com/slow"}
-		err := everything.Apply(ctx, live, f.site)
-		if err == nil {
-			err = everything.Apply(ctx, live, f.site, slow)
-		}
-		if slow.DeletionTimestamp != nil {
-			return live.Patch(ctx, slow, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))
-		}
+		err := otherSet.Apply(ctx, liveClient, f.site, retainedPage(otherText))
+		otherText = "y" // the sets disagree in the second reconcile
 		return err
 	})
-	f.wantStalled(errs[9], "Refused", "give each call its own FieldOwner")
-}
 
-func TestSecondCallDeletesNoStatefulSetWithItsPVCs(t *testing.T) {
-	f := newFixture(t)
-	const policy = "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}, replicas"
-	database := f.object(databaseYAML, "replicas", policy)
-	f.must(f.apply(database))
-	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-		err := everything.Apply(ctx, live, f.site, f.object(databaseYAML, "replicas", policy))
-		if err != nil {
-			return err
-		}
-		return everything.Apply(ctx, live, f.site, f.object(secretYAML))
-	})
-	f.wantStalled(errs[0], "Refused", "would delete the other's StatefulSet")
-	f.wantUnchanged(database)
+	f.must(errs[0])
+	f.wantStalled(errs[1], "Refused", "pass it to only one")
+	f.wantConfigMaps("page=x")
 }

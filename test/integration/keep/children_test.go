@@ -5,10 +5,8 @@ package keep_test
 
 import (
 	"context"
-	"fmt"
 	"testing"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,230 +14,144 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
-	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/internal/reads"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func setOf(kinds ...client.ObjectList) keep.Children {
-	return keep.Children{FieldOwner: "site-operator", Kinds: kinds}
-}
+// These tests cover how Apply creates, updates and prunes children that have no rules. Apply fills
+// each child with what the server has stored, so the tests inspect the objects that they passed in.
 
-func unstructuredList(apiVersion, kind string) *unstructured.UnstructuredList {
-	return &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": apiVersion, "kind": kind}}
-}
-
-// createAsEarlierRelease creates a child without keep, but with the same field owner.
-func (f *fixture) createAsEarlierRelease(obj client.Object) {
-	f.Helper()
-	f.must(controllerutil.SetControllerReference(f.site, obj, scheme))
-	f.must(live.Create(f.Context(), obj, client.FieldOwner(children.FieldOwner)))
-}
-
-func TestOnlyWatchedChildrenAreSkipped(t *testing.T) {
-	f := newFixture(t)
-	c := f.clientOf(ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{SkipUnchangedWrites: true}}})
-	writesOf := func(ctx context.Context) int {
-		before, page := len(f.sent()), f.configMap("page", "text")
-		f.must(children.Apply(ctx, c, f.site, page))
-		f.wantUnchanged(page) // so it was filled
-		return len(f.sent()) - before
-	}
-	f.equal(writesOf(t.Context()), 1)
-	f.eventually(func() string { return fmt.Sprint(writesOf(reads.WithWatcher(t.Context(), allKinds{}))) }, "0")
-	f.equal(writesOf(t.Context()), 1)
-}
-
+// Apply takes over the fields that the operator once set with Create or Update, and so removes
+// those that it no longer sets. Other writers' fields and the server's defaults stay.
 func TestEarlierFieldsAreDropped(t *testing.T) {
-	for name, options := range managers {
+	for name, options := range cacheConfigurations {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			page, oldService, oldServer := f.configMap("page", "text"), service(f.site), deployment(f.site)
-			page.Data["created"] = "x"
-			f.createAsEarlierRelease(page)
+			oldPage := f.configMap("page", "text")
+			oldPage.Data["created"] = "x"
+			oldService, oldDeployment := serviceFor(f.site), deploymentFor(f.site)
+			f.createAsEarlierRelease(oldPage)
 			f.createAsEarlierRelease(oldService)
-			f.createAsEarlierRelease(oldServer)
-			page.Data["updated"] = "x"
-			f.must(live.Update(t.Context(), page, client.FieldOwner(children.FieldOwner)))
-			f.patch(page, `{"data":{"theirs":"stays"}}`)
+			f.createAsEarlierRelease(oldDeployment)
+			oldPage.Data["updated"] = "x"
+			f.must(liveClient.Update(t.Context(), oldPage, client.FieldOwner(operatorFieldOwner)))
+			f.patch(oldPage, `{"data":{"theirs":"stays"}}`)
+			c := f.cachedClient(options())
 
-			page, newService, newServer := f.configMap("page", "text"), service(f.site), deployment(f.site)
-			f.must(children.Apply(t.Context(), f.clientOf(options()), f.site, page, newService, newServer))
-			f.equal(page.Data, map[string]string{"index.html": "text", "theirs": "stays"})
-			f.equal(newService.Spec, oldService.Spec)
-			f.equal(newServer.Spec, oldServer.Spec)
-			f.equal(newServer.Generation, int64(1))
+			page := f.configMap("page", "text")
+			service, deployment := serviceFor(f.site), deploymentFor(f.site)
+			f.must(siteChildren.Apply(t.Context(), c, f.site, page, service, deployment))
+
+			expect.Equal(t, "data", page.Data, map[string]string{"index.html": "text", "theirs": "stays"})
+			expect.Equal(t, "Service spec", service.Spec, oldService.Spec)
+			expect.Equal(t, "Deployment spec", deployment.Spec, oldDeployment.Spec)
+			expect.Equal(t, "Deployment generation", deployment.Generation, 1)
 		})
 	}
 }
 
-// Another controller of the same program has the same field manager by default.
+// Finalizers and owner references are not taken over. Another controller in the same program may
+// have set them, because it has the same field manager by default.
 func TestEarlierFinalizersAndOwnersStay(t *testing.T) {
 	f := newFixture(t)
-	other, old := f.configMap("other", "text"), f.configMap("page", "text")
-	f.must(live.Create(t.Context(), other))
-	f.must(controllerutil.SetOwnerReference(other, old, scheme))
+	secondOwner := f.configMap("other", "text")
+	f.create(secondOwner)
+	old := f.configMap("page", "text")
+	f.must(controllerutil.SetOwnerReference(secondOwner, old, scheme))
 	old.Finalizers = []string{"example.com/clean-up"}
 	old.Data["created"] = "x"
 	f.createAsEarlierRelease(old)
 
 	for _, text := range []string{"first", "second"} {
 		page := f.configMap("page", text)
-		f.must(children.Apply(t.Context(), live, f.site, page))
-		f.equal(page.Data, map[string]string{"index.html": text})
-		f.equal(page.Finalizers, old.Finalizers)
-		f.equal(page.OwnerReferences, old.OwnerReferences)
+		f.must(siteChildren.Apply(t.Context(), liveClient, f.site, page))
+
+		expect.Equal(t, text+" apply: data", page.Data, map[string]string{"index.html": text})
+		expect.Equal(t, text+" apply: finalizers", page.Finalizers, old.Finalizers)
+		expect.Equal(t, text+" apply: owners", page.OwnerReferences, old.OwnerReferences)
 	}
 }
 
+// A terminating child makes the owner wait, but does not hold up other children or the pruning.
 func TestDesiredChildIsBeingDeleted(t *testing.T) {
 	f := newFixture(t)
 	old := f.configMap("page", "old")
-	f.must(children.Apply(t.Context(), live, f.site, old, f.configMap("unwanted", "text")))
-	f.patch(old, `{"metadata":{"finalizers":["example.com/slow"]}}`)
-	f.must(live.Delete(t.Context(), old))
-	sync := func(ctx context.Context, site *Site) (ctrl.Result, error) {
-		return ctrl.Result{}, children.Apply(ctx, live, site, f.configMap("page", "new"), f.configMap("second", "text"))
+	f.must(siteChildren.Apply(t.Context(), liveClient, f.site, old, f.configMap("unwanted", "text")))
+	f.addFinalizer(old, "example.com/slow")
+	f.delete(old)
+	applyNewSpec := func(ctx context.Context, site *Site) error {
+		return siteChildren.Apply(ctx, liveClient, site, f.configMap("page", "new"), f.configMap("second", "text"))
 	}
-	_, err := keep.Status(t.Context(), live, f.site, sync)
-	f.must(err)
-	f.equal(f.conditions(), waiting("ChildDeleting"))
-	f.equal(f.pages(), "page=new second=text")
 
-	f.patch(old, `{"metadata":{"finalizers":null}}`)
-	_, err = keep.Status(t.Context(), live, f.site, sync)
-	f.must(err)
-	f.wantReady()
-	f.equal(f.pages(), "page=new second=text")
+	f.must(f.runStatus(applyNewSpec))
+	f.wantConditions(reconciling("ChildDeleting"))
+	f.wantConfigMaps("page=new", "second=text")
+
+	// Once the old child is gone, it is created again.
+	f.removeFinalizers(old)
+	f.must(f.runStatus(applyNewSpec))
+	expect.Equal(t, "Ready", f.readyCondition().Status, metav1.ConditionTrue)
+	f.wantConfigMaps("page=new", "second=text")
 }
 
-// The server refuses its default for rollingUpdate beside the new strategy.
-func TestDefaultIsInTheWay(t *testing.T) {
-	f := newFixture(t)
-	old := deployment(f.site)
-	f.must(children.Apply(t.Context(), live, f.site, old))
-	changed := deployment(f.site)
-	changed.Spec.Strategy.Type = "Recreate"
-	f.must(children.Apply(t.Context(), live, f.site, changed))
-	f.equal(changed.Spec.Strategy, appsv1.DeploymentStrategy{Type: "Recreate"})
-}
-
-func TestOwnChildIsHidden(t *testing.T) {
-	f := newFixture(t)
-	c := f.clientOf(f.selecting(&corev1.ConfigMap{}, "shown"))
-	f.must(children.Apply(t.Context(), c, f.site, f.configMap("page", "1")))
-	f.wantError(children.Apply(t.Context(), c, f.site, f.configMap("page", "2")), "make the child match the cache's selector")
-
-	shown := f.configMap("page", "3")
-	shown.Labels = map[string]string{"shown": "yes"}
-	f.must(children.Apply(t.Context(), c, f.site, shown))
-	f.equal(f.pages(), "page=3")
-	f.must(children.Apply(t.Context(), c, f.site))
-	f.equal(f.pages(), "")
-}
-
-// stale returns a client whose reads still show cm.
-func stale(f *fixture, cm *corev1.ConfigMap) client.Client {
-	c, err := client.NewWithWatch(cfg, client.Options{Scheme: scheme})
-	f.must(err)
-	old := cm.DeepCopy()
-	return interceptor.NewClient(c, interceptor.Funcs{
-		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
-			old.DeepCopyInto(obj.(*corev1.ConfigMap))
-			return nil
-		},
-		List: func(_ context.Context, _ client.WithWatch, list client.ObjectList, _ ...client.ListOption) error {
-			list.(*corev1.ConfigMapList).Items = []corev1.ConfigMap{*old}
-			return nil
-		},
-	})
-}
-
-func TestCacheIsBehind(t *testing.T) {
-	set := setOf(&corev1.ConfigMapList{})
-	begin := func(t *testing.T) (*fixture, *corev1.ConfigMap, client.Client) {
-		f := newFixture(t)
-		page := f.configMap("page", "ours")
-		f.must(set.Apply(t.Context(), live, f.site, page))
-		return f, page, stale(f, page)
-	}
-	t.Run("deleted", func(t *testing.T) {
-		f, page, c := begin(t)
-		f.must(live.Delete(t.Context(), page))
-		f.must(set.Apply(t.Context(), c, f.site))
-		f.must(set.Apply(t.Context(), c, f.site, f.configMap("page", "again")))
-		f.equal(f.pages(), "page=again")
-	})
-	t.Run("replaced", func(t *testing.T) {
-		f, page, c := begin(t)
-		f.must(live.Delete(t.Context(), page))
-		foreign := f.configMap("page", "theirs")
-		f.must(live.Create(t.Context(), foreign))
-		f.wantError(set.Apply(t.Context(), c, f.site, f.configMap("page", "ours")), "not controlled by Site a")
-		f.wantAPIError(set.Apply(t.Context(), c, f.site), metav1.StatusReasonConflict)
-		f.wantUnchanged(foreign)
-	})
-	t.Run("orphaned", func(t *testing.T) {
-		f, page, c := begin(t)
-		f.patch(page, `{"metadata":{"ownerReferences":null}}`)
-		f.wantAPIError(set.Apply(t.Context(), c, f.site), metav1.StatusReasonConflict)
-		f.site.DeletionTimestamp = new(metav1.Now())
-		f.wantError(set.Apply(t.Context(), c, f.site, f.configMap("page", "ours")), "not controlled by Site a")
-		f.wantUnchanged(page)
-	})
-}
-
+// A change of an immutable field stalls the owner and prunes nothing. The error's advice works.
 func TestImmutableField(t *testing.T) {
 	f := newFixture(t)
-	old := deployment(f.site)
-	f.must(children.Apply(t.Context(), live, f.site, old, f.configMap("page", "text")))
-	sync := func(ctx context.Context, site *Site) (ctrl.Result, error) {
-		changed := deployment(site)
-		changed.Labels["new"] = "label" // the selector has the same map
-		return ctrl.Result{}, children.Apply(ctx, live, site, changed)
+	old := deploymentFor(f.site)
+	f.must(siteChildren.Apply(t.Context(), liveClient, f.site, old, f.configMap("page", "text")))
+	applyNewSelector := func(ctx context.Context, site *Site) error {
+		changed := deploymentFor(site)
+		changed.Spec.Selector.MatchLabels["new"] = "label" // the pod template shares this map
+		return siteChildren.Apply(ctx, liveClient, site, changed)
 	}
-	_, err := keep.Status(t.Context(), live, f.site, sync)
-	f.wantError(err, "delete the child to have it created again")
-	f.equal(f.conditions(), stalled("Refused"))
-	f.wantUnchanged(old)
-	f.equal(f.pages(), "page=text")
 
-	f.must(live.Delete(t.Context(), old))
-	_, err = keep.Status(t.Context(), live, f.site, sync)
-	f.must(err)
-	f.equal(f.pages(), "")
+	err := f.runStatus(applyNewSelector)
+
+	f.wantError(err, "delete the child to have it created again")
+	f.wantConditions(stalled("Refused"))
+	f.wantUnchanged(old)
+	f.wantConfigMaps("page=text")
+
+	// Follow the advice.
+	f.delete(old)
+	f.must(f.runStatus(applyNewSelector))
+	f.wantNoConfigMaps()
 }
 
+// Custom resources are updated, protected and pruned like built-in kinds.
 func TestCustomResourcesAsChildren(t *testing.T) {
-	for name, form := range map[string]struct {
-		list  client.ObjectList
-		child func(f *fixture, name string, pages map[string]string) client.Object
+	tests := map[string]struct {
+		list     client.ObjectList
+		newChild func(metav1.ObjectMeta, map[string]string) client.Object
 	}{
-		"typed": {&SiteList{}, func(f *fixture, name string, pages map[string]string) client.Object {
-			return &Site{ObjectMeta: f.named(name), Spec: SiteSpec{Pages: pages}}
-		}},
-		"unstructured": {unstructuredList("example.com/v1", "SiteList"), func(f *fixture, name string, pages map[string]string) client.Object {
-			return &unstructured.Unstructured{Object: map[string]any{
-				"apiVersion": "example.com/v1", "kind": "Site", "metadata": map[string]any{"namespace": f.ns, "name": name},
-				"spec": map[string]any{"pages": pages, "image": nil}, "status": map[string]any{"available": 3},
-			}}
-		}},
-	} {
+		"typed":        {list: &SiteList{}, newChild: typedSite},
+		"unstructured": {list: unstructuredList("example.com/v1", "SiteList"), newChild: unstructuredSite},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			c, set := f.clientOf(ctrl.Options{}), setOf(form.list, unstructuredList("absent.example.com/v1", "ThingList"))
-			f.must(set.Apply(t.Context(), c, f.site, form.child(f, "b", map[string]string{"x": "1", "y": "2"})))
-			child, stored := form.child(f, "b", map[string]string{"x": "3"}), &Site{ObjectMeta: f.named("b")}
-			f.must(set.Apply(t.Context(), c, f.site, child))
-			f.exists(stored)
-			f.equal(stored.Spec, SiteSpec{Pages: map[string]string{"x": "3"}})
-			f.equal(child.GetResourceVersion(), stored.ResourceVersion)
+			c := f.cachedClient(ctrl.Options{})
+			uninstalledKind := unstructuredList("absent.example.com/v1", "ThingList")
+			set := childSet(test.list, uninstalledKind)
+			created := test.newChild(f.named("b"), map[string]string{"x": "1", "y": "2"})
+			f.must(set.Apply(t.Context(), c, f.site, created))
 
+			// An update changes one page, and drops the other.
+			updated := test.newChild(f.named("b"), map[string]string{"x": "3"})
+			f.must(set.Apply(t.Context(), c, f.site, updated))
+			stored := &Site{ObjectMeta: f.named("b")}
+			f.reload(stored)
+			expect.Equal(t, "spec", stored.Spec, SiteSpec{Pages: map[string]string{"x": "3"}})
+			expect.Equal(t, "resourceVersion", updated.GetResourceVersion(), stored.ResourceVersion)
+
+			// Someone else's object is not overwritten, even if the cache hides it.
 			foreign := &Site{ObjectMeta: f.named("c")}
-			f.must(live.Create(t.Context(), foreign))
-			blind := f.clientOf(f.selecting(&Site{}, "shown"))
-			f.wantError(set.Apply(t.Context(), blind, f.site, form.child(f, "c", nil)), "not controlled by Site a")
+			f.create(foreign)
+			filteredClient := f.cachedClient(f.withLabelSelector(&Site{}, "shown"))
+			err := set.Apply(t.Context(), filteredClient, f.site, test.newChild(f.named("c"), nil))
+			f.wantError(err, "not controlled by Site a")
+
+			// Pruning deletes only the child.
 			f.must(set.Apply(t.Context(), c, f.site))
 			f.wantGone(stored)
 			f.wantUnchanged(foreign)
@@ -247,46 +159,55 @@ func TestCustomResourcesAsChildren(t *testing.T) {
 	}
 }
 
+func typedSite(metadata metav1.ObjectMeta, pages map[string]string) client.Object {
+	return &Site{ObjectMeta: metadata, Spec: SiteSpec{Pages: pages}}
+}
+
+// unstructuredSite has what hand-built objects often have: a null, a status, and Go types that
+// decoded JSON never contains.
+func unstructuredSite(metadata metav1.ObjectMeta, pages map[string]string) client.Object {
+	return &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": "example.com/v1",
+		"kind":       "Site",
+		"metadata":   map[string]any{"namespace": metadata.Namespace, "name": metadata.Name},
+		"spec":       map[string]any{"pages": pages, "image": nil},
+		"status":     map[string]any{"available": 3},
+	}}
+}
+
+// A cluster-scoped owner can have both cluster-scoped and namespaced children.
 func TestClusterScopedOwner(t *testing.T) {
 	f := newFixture(t)
 	owner := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: f.ns + "-owner"}}
-	f.must(live.Create(t.Context(), owner))
-	c, set := f.clientOf(ctrl.Options{}), setOf(&corev1.ConfigMapList{}, &rbacv1.ClusterRoleList{})
-	role := func() client.Object { return &rbacv1.ClusterRole{ObjectMeta: f.named(f.ns)} } // with a needless namespace
-	for range 2 {
-		applied := role()
-		f.must(set.Apply(t.Context(), c, owner, applied, f.configMap("page", "text")))
-		f.wantUnchanged(applied)
-		f.equal(f.pages(), "page=text")
+	f.create(owner)
+	c := f.cachedClient(ctrl.Options{})
+	set := childSet(&corev1.ConfigMapList{}, &rbacv1.ClusterRoleList{})
+	newClusterRole := func() client.Object {
+		return &rbacv1.ClusterRole{ObjectMeta: f.named(f.ns)} // Apply must ignore the namespace
 	}
-	f.wantError(set.Apply(t.Context(), c, owner, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "page"}}), "has no namespace")
+
+	// The first call creates the children, and the second finds them.
+	for range 2 {
+		role := newClusterRole()
+		f.must(set.Apply(t.Context(), c, owner, role, f.configMap("page", "text")))
+		f.wantUnchanged(role)
+		f.wantConfigMaps("page=text")
+	}
+
+	// A namespaced child needs a namespace, and one that the cache covers.
+	withoutNamespace := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "page"}}
+	f.wantError(set.Apply(t.Context(), c, owner, withoutNamespace), "has no namespace")
 	uncached := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: f.ns}}
 	f.wantError(set.Apply(t.Context(), c, owner, uncached), "unknown namespace for the cache")
 	f.wantGone(uncached)
+
+	// Children of both scopes are pruned.
 	f.must(set.Apply(t.Context(), c, owner))
-	f.wantGone(role())
-	f.equal(f.pages(), "")
+	f.wantGone(newClusterRole())
+	f.wantNoConfigMaps()
 
-	f.wantError(set.Apply(t.Context(), c, f.site, role()), "can own only objects in that namespace")
+	// A namespaced owner may use the same set, but not for a cluster-scoped child.
+	err := set.Apply(t.Context(), c, f.site, newClusterRole())
+	f.wantError(err, "can own only objects in that namespace")
 	f.must(set.Apply(t.Context(), c, f.site))
-}
-
-func TestStringDataCanBeDropped(t *testing.T) {
-	f := newFixture(t)
-	var secret *corev1.Secret
-	for _, data := range []map[string]string{{"a": "1", "b": "2"}, {"a": "3"}} {
-		secret = &corev1.Secret{ObjectMeta: f.named("s"), StringData: data}
-		f.must(setOf(&corev1.SecretList{}).Apply(t.Context(), live, f.site, secret))
-	}
-	f.equal(secret.Data, map[string][]byte{"a": []byte("3")})
-}
-
-func TestZeroValuesAreNotOwned(t *testing.T) {
-	f := newFixture(t)
-	f.must(children.Apply(t.Context(), live, f.site, service(f.site)))
-	edited := service(f.site)
-	f.patch(edited, `{"spec":{"ports":[{"port":80,"targetPort":8080}]}}`)
-	again := service(f.site)
-	f.must(children.Apply(t.Context(), live, f.site, again))
-	f.equal(again.Spec, edited.Spec)
 }

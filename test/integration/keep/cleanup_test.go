@@ -17,57 +17,67 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-var lastBackup = keep.Children{FieldOwner: "site-backup", Kinds: []client.ObjectList{&batchv1.JobList{}}}
+// These tests use an operator whose finalizer runs a backup Job before a Site is removed.
+const backupFinalizer = "example.com/backup"
 
-func backUp(ctx context.Context, c client.Client, site *Site) error {
-	err := lastBackup.ApplyStages(ctx, c, site, []client.Object{keep.With(backupJob(site), keep.Once)})
+// An owner that is being deleted gets no new children, except from the cleanup of its finalizer.
+func TestCleanUpCreatesAJob(t *testing.T) {
+	f := newFixture(t)
+	f.addFinalizer(f.site, backupFinalizer)
+	f.delete(f.site)
+	f.reload(f.site)
+
+	// Outside keep.Finalizer, the Job is refused.
+	err := backUp(t.Context(), f.site)
+	f.wantError(err, "its owner is being deleted")
+
+	// Inside, the Job is created, and the Site polls for its completion.
+	result, err := keep.Status(t.Context(), liveClient, f.site, finalizeWithBackup)
+	f.must(err)
+	if result.RequeueAfter <= 0 {
+		t.Errorf("got the result %+v, want a RequeueAfter", result)
+	}
+	f.wantConditions(reconciling("ChildNotReady"))
+	f.wantControlledBySite(jobFor(f.site, "backup"))
+}
+
+// No Job can be created in a terminating namespace. The cleanup must be able to recognize that
+// error, or its finalizer would block the namespace forever.
+func TestCleanUpInADeletedNamespace(t *testing.T) {
+	f := newFixture(t)
+	f.addFinalizer(f.site, backupFinalizer)
+	f.delete(f.site)
+	f.delete(namespaceNamed(f.ns))
+	f.waitUntilCreateIsRejected(f.configMap("probe", ""))
+	f.reload(f.site)
+
+	_, err := keep.Status(t.Context(), liveClient, f.site, finalizeWithBackup)
+
+	f.must(err)
+	f.wantGone(f.site)
+}
+
+// finalizeWithBackup removes the finalizer of a deleted Site once backUp has succeeded.
+func finalizeWithBackup(ctx context.Context, site *Site) (ctrl.Result, error) {
+	cleanUp := func() error { return backUp(ctx, site) }
+	_, err := keep.Finalizer(ctx, liveClient, site, backupFinalizer, cleanUp)
+	return ctrl.Result{}, err
+}
+
+// backUp creates the backup Job, and returns a waiting error until it is complete.
+func backUp(ctx context.Context, site *Site) error {
+	jobs := keep.Children{FieldOwner: "site-backup", Kinds: []client.ObjectList{&batchv1.JobList{}}}
+	err := jobs.ApplyStages(ctx, liveClient, site, stage{keep.With(jobFor(site, "backup"), keep.Once)})
 	if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-		return nil // nothing can be created in a namespace that is being deleted
+		return nil // go without the backup
 	}
 	return err
 }
 
-func backupJob(site *Site) *batchv1.Job {
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-backup"}}
+// jobFor returns a Job named "<site>-<task>".
+func jobFor(site *Site, task string) *batchv1.Job {
+	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-" + task}}
 	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	job.Spec.Template.Spec.Containers = []corev1.Container{{Name: "main", Image: "backup:1"}}
 	return job
-}
-
-// deleteWithBackup deletes the Site, and returns a reconcile whose clean-up is backUp.
-func (f *fixture) deleteWithBackup() func() (ctrl.Result, error) {
-	f.patch(f.site, `{"metadata":{"finalizers":["example.com/backup"]}}`)
-	f.must(live.Delete(f.Context(), f.site))
-	return func() (ctrl.Result, error) {
-		f.exists(f.site)
-		return keep.Status(f.Context(), live, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
-			_, err := keep.Finalizer(ctx, live, site, "example.com/backup", func() error { return backUp(ctx, live, site) })
-			return ctrl.Result{}, err
-		})
-	}
-}
-
-func TestCleanUpCreatesAJob(t *testing.T) {
-	f := newFixture(t)
-	reconcile := f.deleteWithBackup()
-	f.exists(f.site)
-	f.wantError(backUp(t.Context(), live, f.site), "its owner is being deleted") // outside a clean-up
-
-	result, err := reconcile()
-	f.must(err)
-	if result.RequeueAfter <= 0 {
-		f.Fatalf("got the result %+v, want a RequeueAfter", result)
-	}
-	f.equal(f.conditions(), waiting("ChildNotReady"))
-	f.wantChild(backupJob(f.site))
-}
-
-func TestCleanUpInADeletedNamespace(t *testing.T) {
-	f := newFixture(t)
-	reconcile := f.deleteWithBackup()
-	f.must(live.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: f.ns}}))
-	f.untilError(func() error { return live.Create(t.Context(), f.configMap("probe", ""), client.DryRunAll) })
-	_, err := reconcile()
-	f.must(err)
-	f.wantGone(f.site)
 }

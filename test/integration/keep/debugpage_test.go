@@ -41,16 +41,16 @@ func TestStuckDeletionIsListedUntilTheObjectIsGone(t *testing.T) {
 			f.must(sites.Complete(statusOnlyReconciler(mgr.GetClient())))
 			f.start(mgr)
 
-			f.must(live.Delete(t.Context(), f.site))
+			f.must(liveClient.Delete(t.Context(), f.site))
 
-			harness.Within(t, timeout, "the finalizer is named under Waiting", func() bool {
+			harness.Within(t, harness.Timeout, "the finalizer is named under Waiting", func() bool {
 				_, waiting, _ := strings.Cut(debugOverview(mgr), "WAITING")
 				return strings.Contains(waiting, "other.example.org/stuck")
 			})
 
 			f.patch(f.site, `{"metadata":{"finalizers":null}}`)
 
-			harness.Within(t, timeout, "no object is waiting", func() bool {
+			harness.Within(t, harness.Timeout, "no object is waiting", func() bool {
 				return !strings.Contains(debugOverview(mgr), "WAITING")
 			})
 		})

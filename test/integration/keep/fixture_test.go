@@ -6,249 +6,217 @@ package keep_test
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"reflect"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/manager/metrics/server"
+	"github.com/wherry-dev/wherry/controller/controllerutil"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// timeout is the time limit for everything, and pollInterval the time between two checks.
-const (
-	timeout      = time.Minute
-	pollInterval = 20 * time.Millisecond
-)
+// pollInterval is the RequeueAfter of controllers that must reconcile repeatedly.
+const pollInterval = 20 * time.Millisecond
 
-// fixture is a namespace with a Site named "a".
+// fixture gives a test its own namespace on the shared API server. The namespace contains a Site
+// named "a", which most tests use as the owner of their children.
 type fixture struct {
 	*testing.T
 	ns   string
 	site *Site
 
-	reconciles atomic.Int32 // those that have ended
-	mu         sync.Mutex
-	writes     []string // of managers, such as "PATCH sites/a/status"
+	finishedReconciles atomic.Int32
+
+	mu     sync.Mutex
+	writes []string // see managerWrites
 }
 
+// newFixture marks the test as parallel, and creates its namespace and Site.
 func newFixture(t *testing.T) *fixture {
 	t.Parallel()
-	return newNamespace(t)
+	return newSerialFixture(t)
 }
 
-// namespaceCount numbers the namespaces. Kubernetes 1.29 does not retry if a generated name is taken.
+// namespaceCount keeps names unique. Kubernetes 1.29 does not retry if a generated name is taken.
 var namespaceCount atomic.Int32
 
-// newNamespace is newFixture for a test that has one already.
-func newNamespace(t *testing.T) *fixture {
-	f := &fixture{T: t}
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprint("keep-", namespaceCount.Add(1), "-")}}
-	f.must(live.Create(t.Context(), ns))
-	f.ns = ns.Name
-	f.site = &Site{ObjectMeta: f.named("a"), Spec: SiteSpec{Image: "web:1", Pages: map[string]string{"home": "hello", "news": "none"}}}
-	f.must(live.Create(t.Context(), f.site))
+// newSerialFixture is newFixture without t.Parallel, so a test may call it more than once.
+func newSerialFixture(t *testing.T) *fixture {
+	prefix := fmt.Sprintf("keep-%d-", namespaceCount.Add(1))
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: prefix}}
+	harness.Must(t, liveClient.Create(t.Context(), namespace))
+
+	f := &fixture{T: t, ns: namespace.Name}
+	f.site = &Site{
+		ObjectMeta: f.named("a"),
+		Spec:       SiteSpec{Image: "web:1", Pages: map[string]string{"home": "hello", "news": "none"}},
+	}
+	f.create(f.site)
 	return f
 }
 
-func (f *fixture) must(err error) {
+// must stops the test if there is an error.
+func (f *fixture) must(errs ...error) {
 	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
+	harness.Must(f.T, errs...)
 }
 
-func (f *fixture) wantError(err error, text string) {
-	f.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) {
-		f.Fatalf("got the error %v, want one with %q", err, text)
-	}
-}
-
-func (f *fixture) equal(got, want any) {
-	f.Helper()
-	if !reflect.DeepEqual(got, want) {
-		f.Fatalf("got  %+v\nwant %+v", got, want)
-	}
-}
-
-// eventually waits until get returns want.
-func (f *fixture) eventually(get func() string, want string) {
-	f.Helper()
-	deadline := time.Now().Add(timeout)
-	for got := get(); got != want; got = get() {
-		if time.Now().After(deadline) {
-			f.Fatalf("got %q for %s, want %q", got, timeout, want)
-		}
-		time.Sleep(pollInterval)
-	}
-}
-
-// untilAtLeast waits until count returns want or more.
-func (f *fixture) untilAtLeast(count func() int, want int) {
-	f.Helper()
-	f.eventually(func() string { return fmt.Sprint(min(count(), want)) }, fmt.Sprint(want))
-}
-
-// untilError waits until try returns any error.
-func (f *fixture) untilError(try func() error) {
-	f.Helper()
-	f.eventually(func() string {
-		if try() == nil {
-			return "no error"
-		}
-		return "an error"
-	}, "an error")
-}
-
-// untilSuccess waits until try returns nil. A failure shows the last error.
-func (f *fixture) untilSuccess(try func() error) {
-	f.Helper()
-	f.eventually(func() string { return fmt.Sprint(try()) }, "<nil>")
-}
-
+// named returns the metadata for an object in the test's namespace.
 func (f *fixture) named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: f.ns, Name: name}
 }
 
+// configMap builds a ConfigMap that has text under the key "index.html".
 func (f *fixture) configMap(name, text string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: f.named(name), Data: map[string]string{"index.html": text}}
 }
 
-// exists reads obj again.
+func namespaceNamed(name string) *corev1.Namespace {
+	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
+}
+
+// clusterScopedOwner returns the test's Namespace object. Unlike a Site, it can be named in the
+// owner references of cluster-scoped objects, and of objects in any namespace.
+func (f *fixture) clusterScopedOwner() client.Object {
+	f.Helper()
+	owner := namespaceNamed(f.ns)
+	f.reload(owner)
+	return owner
+}
+
+// operatorFieldOwner is the field manager of the operator under test.
+const operatorFieldOwner = "site-operator"
+
+// noRule is the zero keep.Rule, which changes nothing.
+const noRule keep.Rule = ""
+
+// stage is one argument of ApplyStages.
+type stage = []client.Object
+
+// childSet returns the operator's set of children for the given kinds.
+func childSet(kinds ...client.ObjectList) keep.Children {
+	return keep.Children{FieldOwner: operatorFieldOwner, Kinds: kinds}
+}
+
+// defaultSet is a set of children that covers the kinds that most tests need.
+var defaultSet = childSet(
+	unstructuredList("v1", "ConfigMapList"),
+	unstructuredList("v1", "SecretList"),
+	unstructuredList("v1", "ServiceList"),
+	unstructuredList("v1", "PersistentVolumeClaimList"),
+	unstructuredList("apps/v1", "DeploymentList"),
+	unstructuredList("apps/v1", "StatefulSetList"),
+	unstructuredList("batch/v1", "JobList"),
+	unstructuredList("policy/v1", "PodDisruptionBudgetList"),
+	unstructuredList("networking.k8s.io/v1", "NetworkPolicyList"),
+	unstructuredList("rbac.authorization.k8s.io/v1", "ClusterRoleBindingList"),
+	unstructuredList("example.com/v1", "SiteList"),
+)
+
+func unstructuredList(apiVersion, kind string) *unstructured.UnstructuredList {
+	return &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": apiVersion, "kind": kind}}
+}
+
+// applyChildren applies children for the Site with defaultSet, and prunes all its other children.
+// Like any Apply, it fills each child with what the server has stored.
+func (f *fixture) applyChildren(children ...client.Object) error {
+	return defaultSet.Apply(f.Context(), liveClient, f.site, children...)
+}
+
+// runStatus runs work inside keep.Status, which then writes the Site's status.
+func (f *fixture) runStatus(work func(context.Context, *Site) error) error {
+	return f.runStatusWith(liveClient, work)
+}
+
+// runStatusWith is runStatus with another client.
+func (f *fixture) runStatusWith(c client.Client, work func(context.Context, *Site) error) error {
+	_, err := keep.Status(f.Context(), c, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
+		return ctrl.Result{}, work(ctx, site)
+	})
+	return err
+}
+
+// doNothing is work for runStatus that succeeds at once.
+func doNothing(context.Context, *Site) error { return nil }
+
+// createAsEarlierRelease creates a child as the operator did before it used package keep: with
+// Create, a controller reference, and the operator's field owner.
+func (f *fixture) createAsEarlierRelease(obj client.Object) {
+	f.Helper()
+	f.must(controllerutil.SetControllerReference(f.site, obj, scheme))
+	f.must(liveClient.Create(f.Context(), obj, client.FieldOwner(operatorFieldOwner)))
+}
+
+// The remaining methods act as a user or another controller would. They go straight to the API
+// server, do not use the operator's field owner, and stop the test if a request fails.
+
+func (f *fixture) create(obj client.Object) {
+	f.Helper()
+	f.must(liveClient.Create(f.Context(), obj))
+}
+
+func (f *fixture) delete(obj client.Object) {
+	f.Helper()
+	f.must(liveClient.Delete(f.Context(), obj))
+}
+
+// reload fills obj with what the server has stored under its name.
+func (f *fixture) reload(obj client.Object) {
+	f.Helper()
+	f.must(liveClient.Get(f.Context(), client.ObjectKeyFromObject(obj), obj))
+}
+
+// exists reports whether the server has obj, and reloads it if so.
 func (f *fixture) exists(obj client.Object) bool {
 	f.Helper()
-	err := live.Get(f.Context(), client.ObjectKeyFromObject(obj), obj)
+	err := liveClient.Get(f.Context(), client.ObjectKeyFromObject(obj), obj)
 	f.must(client.IgnoreNotFound(err))
-	return !apierrors.IsNotFound(err)
+	return err == nil
 }
 
-// wantUnchanged checks that the server still has exactly obj.
-func (f *fixture) wantUnchanged(obj client.Object) {
-	f.Helper()
-	now := obj.DeepCopyObject().(client.Object)
-	f.wantExists(now)
-	f.equal(now.GetResourceVersion(), obj.GetResourceVersion())
-}
-
+// patch sends a JSON merge patch, and fills obj with the result.
 func (f *fixture) patch(obj client.Object, body string) {
 	f.Helper()
-	f.must(live.Patch(f.Context(), obj, client.RawPatch(types.MergePatchType, []byte(body))))
+	f.must(liveClient.Patch(f.Context(), obj, client.RawPatch(types.MergePatchType, []byte(body))))
 }
 
-// pages returns the ConfigMaps that have a page, as "name=text".
-func (f *fixture) pages() string {
-	var list corev1.ConfigMapList
-	f.must(live.List(f.Context(), &list, client.InNamespace(f.ns)))
-	var all []string
-	for _, cm := range list.Items {
-		if text, ok := cm.Data["index.html"]; ok {
-			all = append(all, cm.Name+"="+text)
-		}
-	}
-	return strings.Join(all, " ")
+// patchStatus merges a JSON object into the status of obj.
+func (f *fixture) patchStatus(obj client.Object, status string) {
+	f.Helper()
+	patch := client.RawPatch(types.MergePatchType, []byte(`{"status":`+status+`}`))
+	f.must(liveClient.Status().Patch(f.Context(), obj, patch))
 }
 
-// conditions reads the Site again, and returns its conditions as "type=status/reason", or "outdated".
-func (f *fixture) conditions() string {
-	if !f.exists(f.site) || f.site.Status.ObservedGeneration != f.site.Generation {
-		return "outdated"
-	}
-	var all []string
-	for _, c := range f.site.Status.Conditions {
-		all = append(all, fmt.Sprintf("%s=%s/%s", c.Type, c.Status, c.Reason))
-	}
-	return strings.Join(all, " ")
+// addFinalizer makes name the only finalizer of obj.
+func (f *fixture) addFinalizer(obj client.Object, name string) {
+	f.Helper()
+	f.patch(obj, fmt.Sprintf(`{"metadata":{"finalizers":[%q]}}`, name))
 }
 
-func waiting(reason string) string { return "Ready=False/" + reason + " Reconciling=True/" + reason }
-func stalled(reason string) string { return "Ready=False/" + reason + " Stalled=True/" + reason }
-
-type transport func(*http.Request) (*http.Response, error)
-
-func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
-
-func (f *fixture) sent() []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.Clone(f.writes)
+func (f *fixture) removeFinalizers(obj client.Object) {
+	f.Helper()
+	f.patch(obj, `{"metadata":{"finalizers":null}}`)
 }
 
-// newManager returns a manager for the namespace whose writes are recorded.
-func (f *fixture) newManager(options ctrl.Options) ctrl.Manager {
-	config := rest.CopyConfig(cfg)
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
-		return transport(func(r *http.Request) (*http.Response, error) {
-			if _, path, _ := strings.Cut(r.URL.Path, f.ns+"/"); r.Method != http.MethodGet {
-				f.mu.Lock()
-				f.writes = append(f.writes, r.Method+" "+path)
-				f.mu.Unlock()
-			}
-			return next.RoundTrip(r)
-		})
-	})
-	options.Scheme, options.Metrics = scheme, server.Options{BindAddress: "0"}
-	if options.Cache.NamespaceSelector == nil {
-		options.Cache.DefaultNamespaces = map[string]cache.Config{f.ns: {}}
-	}
-	options.Controller.SkipNameValidation = new(true)
-	mgr, err := ctrl.NewManager(config, options)
-	f.must(err)
-	return mgr
+// orphan removes the owner references, as the garbage collector does for --cascade=orphan.
+func (f *fixture) orphan(obj client.Object) {
+	f.Helper()
+	f.patch(obj, `{"metadata":{"ownerReferences":null}}`)
 }
 
-// start runs a manager until stop is called or the test ends.
-func (f *fixture) start(mgr ctrl.Manager) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- mgr.Start(ctx) }()
-	stop = sync.OnceFunc(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			f.Errorf("the manager ended with %v", err)
-		}
-	})
-	f.Cleanup(stop)
-	if !mgr.GetCache().WaitForCacheSync(f.Context()) {
-		f.Fatalf("the cache has not synced (error of the context: %v)", f.Context().Err())
-	}
-	return stop
+// recreateSite replaces the Site with one that has the same name but a new UID. The garbage
+// collector deletes any child that still refers to the old one.
+func (f *fixture) recreateSite() {
+	f.Helper()
+	f.delete(f.site)
+	f.site = &Site{ObjectMeta: f.named("a")}
+	f.create(f.site)
 }
-
-// clientOf returns the client of a running manager without controllers.
-func (f *fixture) clientOf(options ctrl.Options) client.Client {
-	mgr := f.newManager(options)
-	f.start(mgr)
-	return mgr.GetClient()
-}
-
-type allKinds struct{}
-
-func (allKinds) Watches(schema.GroupKind) bool { return true }
-
-// operate runs the operator of reconciler_test.go.
-func (f *fixture) operate(options ctrl.Options, unregister func(*Site) error) (stop func()) {
-	mgr := f.newManager(options)
-	r := &Reconciler{mgr.GetClient(), unregister}
-	f.must(setUp(mgr, reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		defer f.reconciles.Add(1)
-		return r.Reconcile(ctx, req)
-	})))
-	return f.start(mgr)
-}
-
-func noCleanUp(*Site) error { return nil }

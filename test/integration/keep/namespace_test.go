@@ -4,106 +4,224 @@
 package keep_test
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// tenant is a Site with a Namespace as its child, and with children inside and outside of that.
-type tenant struct {
-	*fixture
-	set   keep.Children
-	inner *fixture // for the pages in the Namespace
-}
+// In these tests, one of the Site's children is a Namespace, the tenant Namespace. Most start with
+// the ConfigMap old=1 both there (f.tenant) and in the Site's own namespace (f). applyNewChildren
+// then tries to replace both with new=2, so the ConfigMaps show where Apply has made progress.
 
-func newTenant(t *testing.T, keepGoing bool) *tenant {
-	f := newFixture(t)
-	f.site.Finalizers = []string{"example.com/children"}
-	set := setOf(&corev1.NamespaceList{}, &corev1.ConfigMapList{})
-	set.Anywhere, set.KeepGoing = true, keepGoing
-	return &tenant{fixture: f, set: set, inner: &fixture{T: t, ns: f.ns + "-inner"}}
-}
+// Unless the Namespace is known to belong to the Site, nothing in it is applied or pruned.
+// Otherwise the operator could put a Secret into someone else's namespace.
+func TestNothingGoesIntoANamespaceThatMayBeForeign(t *testing.T) {
+	disown := (*tenantFixture).disownNamespace
+	tests := map[string]struct {
+		setUp     func(*tenantFixture)
+		newClient func(*tenantFixture) client.Client // nil means liveClient
+		rule      keep.Rule                          // for the Namespace
+		wantState string
+	}{
+		"nobody's":              {setUp: disown, wantState: "Stalled/NameTaken"},
+		"invalid rule":          {setUp: disown, rule: keep.Replace, wantState: "Stalled/Refused"},
+		"hidden from the cache": {setUp: disown, newClient: clientSeeingOnlyOwnedNamespaces, wantState: "Stalled/NameTaken"},
+		"unreadable": {
+			setUp:     disown,
+			newClient: func(f *tenantFixture) client.Client { return clientFailingForNamespaces(f, "get") },
+			wantState: "Reconciling/Retrying",
+		},
+		"controlled": {
+			setUp:     (*tenantFixture).giveNamespaceAnotherController,
+			rule:      keep.Adopt,
+			wantState: "Stalled/NameTaken",
+		},
+		"another owner's": {
+			setUp: func(f *tenantFixture) {
+				f.patch(f.tenantNamespace(), `{"metadata":{"labels":{"wherry.dev/owner":"other"}}}`)
+			},
+			rule:      keep.Retain,
+			wantState: "Stalled/NameTaken",
+		},
+		"terminating": {
+			setUp: func(f *tenantFixture) {
+				f.disownNamespace()
+				f.startNamespaceDeletion()
+			},
+			wantState: "Reconciling/Retrying",
+		},
+	}
+	for name, test := range tests {
+		runInEachOrder(t, name, func(f *tenantFixture, order namespaceOrder) {
+			test.setUp(f)
+			c := liveClient
+			if test.newClient != nil {
+				c = test.newClient(f)
+			}
 
-func (f *tenant) namespace() *corev1.Namespace {
-	namespace := &corev1.Namespace{}
-	namespace.Name = f.inner.ns
-	return namespace
-}
+			err := f.applyNewChildren(c, order, keep.With(f.tenantNamespace(), test.rule))
 
-// badNamespace has a label that the server rejects.
-func (f *tenant) badNamespace() *corev1.Namespace {
-	namespace := f.namespace()
-	namespace.Labels = map[string]string{"team": "not valid"}
-	return namespace
-}
+			f.tenant.wantConfigMaps("old=1")
+			f.wantState(err, test.wantState)
+			mentions := strings.Count(err.Error(), "Namespace "+f.tenant.ns+":")
+			expect.Equal(f.T, "errors about the Namespace", mentions, 1)
 
-// applyFirstSpec creates the Namespace, and one page inside and one outside of it.
-func (f *tenant) applyFirstSpec() {
-	f.Helper()
-	f.must(f.set.Apply(f.Context(), live, f.site, f.namespace(), f.inner.configMap("old", "1"), f.configMap("old", "1")))
-}
-
-// disown makes the Namespace somebody else's.
-func (f *tenant) disown() { f.patch(f.namespace(), `{"metadata":{"labels":null}}`) }
-
-// giveAway gives the Namespace another controller. That exists, or the garbage collector would
-// delete the Namespace.
-func (f *tenant) giveAway() {
-	f.Helper()
-	controller := &corev1.Namespace{}
-	controller.Name = f.ns
-	f.wantExists(controller)
-	f.patch(f.namespace(), fmt.Sprintf(
-		`{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"Namespace","name":%q,"uid":%q,"controller":true}]}}`, f.ns, controller.UID))
-}
-
-// terminate deletes the Namespace, which then stays because TestMain turns its controller off.
-func (f *tenant) terminate() {
-	f.Helper()
-	f.must(live.Delete(f.Context(), f.namespace()))
-	f.untilError(func() error { return live.Create(f.Context(), f.inner.configMap("probe", ""), client.DryRunAll) })
-}
-
-func (f *fixture) wantState(err error, want string) {
-	f.Helper()
-	if condition, reason, _ := keep.StateOf(err); condition+"/"+reason != want {
-		f.Fatalf("got %s/%s for the error %v, want %s", condition, reason, err, want)
+			// KeepGoing continues in other namespaces, but never beyond the failed stage.
+			if f.set.KeepGoing && order.hasOneStage() {
+				f.wantError(err, "nothing in this namespace is applied or pruned")
+				f.wantConfigMaps("new=2")
+			} else {
+				f.wantConfigMaps("old=1")
+			}
+		})
 	}
 }
 
-// intercepted returns a client that calls before ahead of each Get and Patch.
-func (f *fixture) intercepted(before func(verb string, obj client.Object) error) client.Client {
-	base, err := client.NewWithWatch(cfg, client.Options{Scheme: scheme})
-	f.must(err)
-	return interceptor.NewClient(base, interceptor.Funcs{
-		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
-			if err := before("get", obj); err != nil {
-				return err
-			}
-			return c.Get(ctx, key, obj, opts...)
-		},
-		Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-			if err := before("patch", obj); err != nil {
-				return err
-			}
-			return c.Patch(ctx, obj, patch, opts...)
-		},
+func TestNothingGoesIntoANamespaceWhoseAdoptionIsRejected(t *testing.T) {
+	f := newKeepGoingFixture(t)
+	f.disownNamespace()
+
+	err := f.applyNewChildren(liveClient, namespaceFirst, keep.With(f.invalidTenantNamespace(), keep.Adopt))
+
+	f.wantState(err, "Stalled/Refused")
+	f.tenant.wantConfigMaps("old=1")
+	f.wantConfigMaps("new=2")
+}
+
+// If the Namespace does belong to the Site, a failure to update it does not hold up its contents.
+func TestKeepGoingGoesOnInTheOwnersNamespace(t *testing.T) {
+	for _, order := range []namespaceOrder{namespaceFirst, namespaceLater} {
+		t.Run(string(order)+"/rejected label", func(t *testing.T) {
+			f := newKeepGoingFixture(t)
+
+			err := f.applyNewChildren(liveClient, order, f.invalidTenantNamespace())
+
+			f.wantError(err, "Namespace "+f.tenant.ns)
+			f.tenant.wantConfigMaps("new=2")
+		})
+
+		t.Run(string(order)+"/failed write", func(t *testing.T) {
+			f := newKeepGoingFixture(t)
+
+			err := f.applyNewChildren(clientFailingForNamespaces(f, "patch"), order, f.tenantNamespace())
+
+			f.wantError(err, "Namespace "+f.tenant.ns)
+			f.tenant.wantConfigMaps("new=2")
+		})
+	}
+}
+
+func TestNamespaceIsAdoptedInAnyOrder(t *testing.T) {
+	runInEachOrder(t, "Adopt", func(f *tenantFixture, order namespaceOrder) {
+		f.disownNamespace()
+
+		f.must(f.applyNewChildren(liveClient, order, keep.With(f.tenantNamespace(), keep.Adopt)))
+
+		f.tenant.wantConfigMaps("new=2")
 	})
 }
 
-// failing returns a client whose requests for a Namespace fail if they have a verb.
-func (f *fixture) failing(failingVerb string) client.Client {
-	return f.intercepted(func(verb string, obj client.Object) error {
+// Checking the Namespace's owner costs no extra read, and does not change the order of the writes.
+func TestNamespaceIsReadOnceAndAppliedInItsPlace(t *testing.T) {
+	wantRequests := map[namespaceOrder][]string{
+		namespaceFirst:          {"get Namespace", "patch Namespace", "patch ConfigMap"},
+		namespaceInEarlierStage: {"get Namespace", "patch Namespace", "patch ConfigMap"},
+		namespaceLater:          {"get Namespace", "patch ConfigMap", "patch Namespace"},
+		namespaceInLaterStage:   {"get Namespace", "patch ConfigMap", "patch Namespace"},
+	}
+	runInEachOrder(t, "uncached", func(f *tenantFixture, order namespaceOrder) {
+		var requests []string
+		recordingClient := f.clientWithHook(func(verb string, obj client.Object) error {
+			if _, isNamespace := obj.(*corev1.Namespace); isNamespace {
+				requests = append(requests, verb+" Namespace")
+			} else if verb == "patch" && obj.GetNamespace() == f.tenant.ns {
+				requests = append(requests, "patch ConfigMap")
+			}
+			return nil
+		})
+
+		f.must(f.applyNewChildren(recordingClient, order, f.tenantNamespace()))
+
+		expect.Equal(f.T, "requests", requests, wantRequests[order])
+	})
+}
+
+// A child in a Namespace that the Site has lost is not updated, but Retain still takes effect.
+func TestRetainStillProtectsAChildInALostNamespace(t *testing.T) {
+	f := newKeepGoingFixture(t)
+	f.disownNamespace()
+
+	err := f.applyChildren(f.tenantNamespace(), keep.With(f.tenant.configMap("old", "2"), keep.Retain))
+	f.wantState(err, "Stalled/NameTaken")
+
+	f.must(f.set.Delete(t.Context(), liveClient, f.site))
+	f.tenant.wantConfigMaps("old=1")
+}
+
+// This is a documented risk of KeepGoing: it prunes the old Namespace even if the new one fails.
+func TestKeepGoingPrunesANamespaceWhoseSuccessorHasFailed(t *testing.T) {
+	f := newKeepGoingFixture(t)
+	successor := namespaceNamed(f.ns) // exists, and is not a child
+
+	err := f.applyChildren(successor)
+
+	f.wantState(err, "Stalled/NameTaken")
+	old := f.tenantNamespace()
+	f.reload(old)
+	f.wantTerminating(old)
+}
+
+// An operator can have children in another team's Namespace without putting it at risk: it leaves
+// the Namespace out of Apply. If it has already adopted the Namespace, it must retain it first.
+func TestForeignNamespaceOutlivesTheOwner(t *testing.T) {
+	tests := map[string]struct{ wasAdopted, clusterScopedOwner bool }{
+		"left out, namespaced":                        {},
+		"left out, cluster-scoped":                    {clusterScopedOwner: true},
+		"adopted, retained, left out, namespaced":     {wasAdopted: true},
+		"adopted, retained, left out, cluster-scoped": {wasAdopted: true, clusterScopedOwner: true},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newTenantFixture(t)
+			var owner client.Object = f.site
+			if test.clusterScopedOwner {
+				owner = f.clusterScopedOwner()
+			}
+			apply := func(children ...client.Object) error {
+				return f.set.Apply(t.Context(), liveClient, owner, children...)
+			}
+			namespace := f.tenantNamespace()
+			f.create(namespace)
+			f.create(f.tenant.configMap("theirs", "1"))
+			if test.wasAdopted {
+				f.must(apply(keep.With(f.tenantNamespace(), keep.Adopt), f.tenant.configMap("ours", "1")))
+				f.must(apply(keep.With(f.tenantNamespace(), keep.Adopt, keep.Retain), f.tenant.configMap("ours", "1")))
+			}
+
+			f.must(apply(f.tenant.configMap("ours", "2")))
+			f.tenant.wantConfigMaps("ours=2", "theirs=1")
+
+			// Deleting the owner removes only its own ConfigMap.
+			f.delete(owner)
+			f.must(f.set.Delete(t.Context(), liveClient, owner))
+			f.reload(namespace)
+			f.wantNotTerminating(namespace)
+			f.wantNoOwners(namespace)
+			f.tenant.wantConfigMaps("theirs=1")
+		})
+	}
+}
+
+// clientFailingForNamespaces returns a client whose "get" or "patch" fails for every Namespace.
+func clientFailingForNamespaces(f *tenantFixture, failingVerb string) client.Client {
+	return f.clientWithHook(func(verb string, obj client.Object) error {
 		if _, isNamespace := obj.(*corev1.Namespace); isNamespace && verb == failingVerb {
 			return apierrors.NewInternalError(errors.New("etcd is down"))
 		}
@@ -111,238 +229,10 @@ func (f *fixture) failing(failingVerb string) client.Client {
 	})
 }
 
-// orders are the places that a Namespace can have, relative to a child inside it.
-var orders = map[string]func(namespace, inside, outside client.Object) [][]client.Object{
-	"first":         func(n, in, out client.Object) [][]client.Object { return [][]client.Object{{n, in, out}} },
-	"later":         func(n, in, out client.Object) [][]client.Object { return [][]client.Object{{in, n, out}} },
-	"earlier stage": func(n, in, out client.Object) [][]client.Object { return [][]client.Object{{n}, {in, out}} },
-	"later stage":   func(n, in, out client.Object) [][]client.Object { return [][]client.Object{{in}, {n, out}} },
-}
-
-// inEachOrder runs a test for each place of the Namespace, with and without KeepGoing.
-func inEachOrder(t *testing.T, name string, test func(f *tenant, order string)) {
-	for order := range orders {
-		for _, keepGoing := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/%s/KeepGoing=%t", name, order, keepGoing), func(t *testing.T) {
-				f := newTenant(t, keepGoing)
-				f.applyFirstSpec()
-				test(f, order)
-			})
-		}
-	}
-}
-
-// applySecondSpec asks for new pages in the place of the old ones.
-func (f *tenant) applySecondSpec(c client.Client, order string, namespace client.Object) error {
-	return f.set.ApplyStages(f.Context(), c, f.site, orders[order](namespace, f.inner.configMap("new", "2"), f.configMap("new", "2"))...)
-}
-
-func TestNothingGoesIntoANamespaceThatMayBeForeign(t *testing.T) {
-	for name, test := range map[string]struct {
-		prepare func(f *tenant)
-		client  func(f *tenant) client.Client
-		rule    keep.Rule
-		want    string
-	}{
-		"nobody's":   {prepare: (*tenant).disown, want: "Stalled/NameTaken"},
-		"controlled": {prepare: (*tenant).giveAway, rule: keep.Adopt, want: "Stalled/NameTaken"},
-		"another owner's": {
-			prepare: func(f *tenant) { f.patch(f.namespace(), `{"metadata":{"labels":{"wherry.dev/owner":"other"}}}`) },
-			rule:    keep.Retain, want: "Stalled/NameTaken",
-		},
-		"hidden from the cache": {
-			prepare: (*tenant).disown, want: "Stalled/NameTaken",
-			client: func(f *tenant) client.Client {
-				options := f.selecting(&corev1.Namespace{}, "wherry.dev/owner")
-				options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.ConfigMap{}}}
-				return f.clientOf(options)
-			},
-		},
-		"terminating":  {prepare: func(f *tenant) { f.disown(); f.terminate() }, want: "Reconciling/Retrying"},
-		"invalid rule": {prepare: (*tenant).disown, rule: keep.Replace, want: "Stalled/Refused"},
-		"unreadable": {
-			prepare: (*tenant).disown, client: func(f *tenant) client.Client { return f.failing("get") }, want: "Reconciling/Retrying",
-		},
-	} {
-		inEachOrder(t, name, func(f *tenant, order string) {
-			test.prepare(f)
-			c := live
-			if test.client != nil {
-				c = test.client(f)
-			}
-
-			err := f.applySecondSpec(c, order, keep.With(f.namespace(), test.rule))
-
-			f.equal(f.inner.pages(), "old=1")
-			f.wantState(err, test.want)
-			f.equal(strings.Count(err.Error(), "Namespace "+f.inner.ns+":"), 1)
-			if f.set.KeepGoing && !strings.HasSuffix(order, "stage") {
-				f.wantError(err, "nothing in this namespace is applied or pruned")
-				f.equal(f.pages(), "new=2")
-			} else {
-				f.equal(f.pages(), "old=1")
-			}
-		})
-	}
-}
-
-func TestNothingGoesIntoANamespaceWhoseAdoptionIsRejected(t *testing.T) {
-	f := newTenant(t, true)
-	f.applyFirstSpec()
-	f.disown()
-
-	f.wantState(f.applySecondSpec(live, "first", keep.With(f.badNamespace(), keep.Adopt)), "Stalled/Refused")
-
-	f.equal(f.inner.pages(), "old=1")
-	f.equal(f.pages(), "new=2")
-}
-
-func TestKeepGoingGoesOnInTheOwnersNamespace(t *testing.T) {
-	for _, order := range []string{"first", "later"} {
-		for name, apply := range map[string]func(f *tenant) error{
-			"rejected label": func(f *tenant) error { return f.applySecondSpec(live, order, f.badNamespace()) },
-			"failed write":   func(f *tenant) error { return f.applySecondSpec(f.failing("patch"), order, f.namespace()) },
-		} {
-			t.Run(order+"/"+name, func(t *testing.T) {
-				f := newTenant(t, true)
-				f.applyFirstSpec()
-
-				f.wantError(apply(f), "Namespace "+f.inner.ns)
-
-				f.equal(f.inner.pages(), "new=2")
-			})
-		}
-	}
-}
-
-func TestNamespaceIsAdoptedInAnyOrder(t *testing.T) {
-	inEachOrder(t, "Adopt", func(f *tenant, order string) {
-		f.disown()
-
-		f.must(f.applySecondSpec(live, order, keep.With(f.namespace(), keep.Adopt)))
-
-		f.equal(f.inner.pages(), "new=2")
-	})
-}
-
-func TestNamespaceIsReadOnceAndAppliedInItsPlace(t *testing.T) {
-	inEachOrder(t, "uncached", func(f *tenant, order string) {
-		var requests []string
-		c := f.intercepted(func(verb string, obj client.Object) error {
-			if _, isNamespace := obj.(*corev1.Namespace); isNamespace {
-				requests = append(requests, verb+" Namespace")
-			} else if verb == "patch" && obj.GetNamespace() == f.inner.ns {
-				requests = append(requests, "patch page")
-			}
-			return nil
-		})
-
-		f.must(f.applySecondSpec(c, order, f.namespace()))
-
-		want := "get Namespace, patch Namespace, patch page"
-		if strings.HasPrefix(order, "later") {
-			want = "get Namespace, patch page, patch Namespace"
-		}
-		f.equal(strings.Join(requests, ", "), want)
-	})
-}
-
-func TestRetainStillProtectsAChildInALostNamespace(t *testing.T) {
-	f := newTenant(t, true)
-	f.applyFirstSpec()
-	f.disown()
-
-	err := f.set.Apply(t.Context(), live, f.site, f.namespace(), keep.With(f.inner.configMap("old", "2"), keep.Retain))
-
-	f.wantState(err, "Stalled/NameTaken")
-	f.must(f.set.Delete(t.Context(), live, f.site))
-	f.equal(f.inner.pages(), "old=1")
-}
-
-func TestOwnersNamespaceIsTerminating(t *testing.T) {
-	for name, test := range map[string]struct{ before, now keep.Rule }{
-		"plain": {}, "Once": {keep.Once, keep.Once}, "Retain": {keep.Retain, keep.Retain}, "formerly retained": {before: keep.Retain},
-	} {
-		inEachOrder(t, name, func(f *tenant, order string) {
-			f.must(f.set.Apply(f.Context(), live, f.site, keep.With(f.namespace(), test.before), f.configMap("old", "1")))
-			f.terminate()
-
-			err := f.applySecondSpec(live, order, keep.With(f.namespace(), test.now))
-
-			f.wantState(err, "Reconciling/ChildDeleting")
-			f.wantError(err, "Namespace "+f.inner.ns+" is being deleted")
-			if strings.HasSuffix(order, "stage") || !f.set.KeepGoing {
-				f.equal(f.pages(), "old=1") // its successor may be the child that is missing
-			} else {
-				f.equal(f.pages(), "new=2")
-			}
-		})
-	}
-}
-
-func TestTerminatingNamespaceIsAwaitedAndCreatedAgain(t *testing.T) {
-	f := newTenant(t, false)
-	f.applyFirstSpec()
-	f.terminate()
-	reconcile := func() (applyErr, left error) {
-		_, left = keep.Status(t.Context(), live, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
-			site.Finalizers = []string{"example.com/children"}
-			applyErr = f.set.Apply(ctx, live, site, f.namespace(), f.inner.configMap("old", "2"), f.inner.configMap("new", "2"))
-			return ctrl.Result{}, applyErr
-		})
-		return applyErr, left
-	}
-
-	applyErr, left := reconcile()
-	f.must(left) // the controller would log it
-	f.equal(f.conditions(), waiting("ChildDeleting"))
-	f.equal(apierrors.HasStatusCause(applyErr, corev1.NamespaceTerminatingCause), true) // clean-ups look for it
-	f.equal(f.inner.pages(), "old=2")
-
-	namespace := f.namespace()
-	f.wantExists(namespace)
-	namespace.Spec.Finalizers = nil
-	f.must(live.SubResource("finalize").Update(t.Context(), namespace))
-	f.must(client.IgnoreNotFound(live.Delete(t.Context(), namespace)))
-	f.untilSuccess(func() error { return errors.Join(reconcile()) }) // admission may still know the old Namespace
-	f.equal(f.inner.pages(), "new=2 old=2")
-}
-
-func TestTerminatingNamespaceHidesNoOtherFailure(t *testing.T) {
-	f := newTenant(t, true)
-	f.applyFirstSpec()
-	f.terminate()
-	apply := func(children ...client.Object) error { return f.set.Apply(t.Context(), live, f.site, children...) }
-
-	f.wantState(apply(f.namespace(), f.inner.configMap("new", "2"), f.configMap("Bad_Name", "2")), "Stalled/Refused")
-	f.wantState(apply(f.inner.configMap("new", "2")), "Reconciling/Retrying") // nothing would create the Namespace again
-}
-
-func TestOwnersCRDIsTerminating(t *testing.T) {
-	f := newFixture(t)
-	set, owner := f.withHolders()
-	held := func() client.Object { return f.object(thingYAML, "name: a", "name: a, finalizers: [example.com/slow]") }
-	f.untilSuccess(func() error { return set.Apply(t.Context(), live, owner, f.object(crdYAML), held()) })
-	f.must(live.Delete(t.Context(), f.object(crdYAML)))
-	f.untilError(func() error {
-		return live.Create(t.Context(), f.object(thingYAML, "name: a", "name: b"), client.DryRunAll)
-	})
-
-	err := set.Apply(t.Context(), live, owner, f.object(crdYAML), held(), f.object(thingYAML, "name: a", "name: b"))
-
-	f.wantState(err, "Reconciling/ChildDeleting")
-}
-
-// The guide warns of this.
-func TestKeepGoingPrunesANamespaceWhoseSuccessorHasFailed(t *testing.T) {
-	f := newTenant(t, true)
-	f.applyFirstSpec()
-	taken := &corev1.Namespace{}
-	taken.Name = f.ns
-
-	f.wantState(f.set.Apply(t.Context(), live, f.site, taken), "Stalled/NameTaken")
-
-	old := f.namespace()
-	f.wantExists(old)
-	f.wantDeleting(old, true)
+// clientSeeingOnlyOwnedNamespaces returns a client whose cache lacks Namespaces that are nobody's
+// child. It reads ConfigMaps from the server, because the cache covers only the Site's namespace.
+func clientSeeingOnlyOwnedNamespaces(f *tenantFixture) client.Client {
+	options := f.withLabelSelector(&corev1.Namespace{}, "wherry.dev/owner")
+	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.ConfigMap{}}}
+	return f.cachedClient(options)
 }

@@ -9,129 +9,135 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/cache"
-	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// managers are the options with which the operator must behave alike.
-var managers = map[string]func() ctrl.Options{
-	"default": func() ctrl.Options { return ctrl.Options{} },
-	"DisableFor": func() ctrl.Options {
-		return ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.ConfigMap{}}}}}
-	},
-	"no managedFields": func() ctrl.Options {
-		return ctrl.Options{Cache: cache.Options{DefaultTransform: cache.TransformStripManagedFields()}}
-	},
-	"own writes not awaited": func() ctrl.Options {
-		return ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{EnableReadYourWritesConsistency: new(false)}}}
-	},
-}
+// These tests run a whole operator, siteReconciler. The fixture's Site "a" has the pages
+// home=hello and news=none, which become the ConfigMaps "a-home" and "a-news".
 
-// selecting returns options for a cache with a label selector for one kind.
-func (f *fixture) selecting(kind client.Object, selector string) ctrl.Options {
-	parsed, err := labels.Parse(selector)
-	f.must(err)
-	return ctrl.Options{Cache: cache.Options{ByObject: map[client.Object]cache.ByObject{kind: {Label: parsed}}}}
-}
-
-// makeAvailable does what the controller of Deployments would do, and waits for the Site.
-func (f *fixture) makeAvailable() {
-	f.Helper()
-	f.eventually(f.conditions, waiting("ChildNotReady"))
-	const status = `{"status":{"observedGeneration":1,"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1}}`
-	f.must(live.Status().Patch(f.Context(), deployment(f.site), client.RawPatch(types.MergePatchType, []byte(status))))
-	f.eventually(f.conditions, "Ready=True/Reconciled")
-}
-
+// The operator creates, repairs and prunes its children, however its cache is configured.
 func TestChildrenFollowTheSpec(t *testing.T) {
-	for name, options := range managers {
+	for name, options := range cacheConfigurations {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			f.operate(options(), noCleanUp)
-			f.makeAvailable()
-			f.equal(f.site.Status.Available, int32(1))
-			f.equal(f.pages(), "a-home=hello a-news=none")
+			f.startOperator(options(), noCleanUp)
+			f.finishFirstRollout()
+			expect.Equal(t, "status.available", f.site.Status.Available, 1)
+			f.wantConfigMaps("a-home=hello", "a-news=none")
 
+			// An edit of the operator's key is undone, but an added key stays.
 			home := f.configMap("a-home", "")
 			f.patch(home, `{"data":{"index.html":"edited","theirs":"stays"}}`)
-			f.eventually(f.pages, "a-home=hello a-news=none")
-			f.exists(home)
-			f.equal(home.Data, map[string]string{"index.html": "hello", "theirs": "stays"})
+			f.waitForConfigMaps("a-home=hello", "a-news=none")
+			f.reload(home)
+			expect.Equal(t, "data", home.Data, map[string]string{"index.html": "hello", "theirs": "stays"})
 
-			f.must(live.Delete(t.Context(), home))
-			f.eventually(f.pages, "a-home=hello a-news=none")
+			// A deleted child comes back.
+			f.delete(home)
+			f.waitForConfigMaps("a-home=hello", "a-news=none")
 
-			// A foreign object with all labels of a child survives the pruning of the last child of its kind.
+			// A removed page is pruned. Someone else's object with the labels of a child is not.
 			copied := f.configMap("copied", "theirs")
 			copied.Labels = home.Labels
-			f.must(live.Create(t.Context(), copied))
+			f.create(copied)
 			f.patch(f.site, `{"spec":{"pages":{"news":null,"home":"new"}}}`)
-			f.eventually(f.pages, "a-home=new copied=theirs")
+			f.waitForConfigMaps("a-home=new", "copied=theirs")
+
+			// The same holds when the last child of the kind is pruned.
 			f.patch(f.site, `{"spec":{"pages":null}}`)
-			f.eventually(f.conditions, "Ready=True/Reconciled")
-			f.equal(f.pages(), "copied=theirs")
+			f.waitForConditions("Ready=True/Reconciled")
+			f.wantConfigMaps("copied=theirs")
 			f.wantUnchanged(copied)
 		})
 	}
 }
 
+// Someone else's object with a child's name is not overwritten, even if the cache cannot see it.
 func TestForeignObjectHasTheName(t *testing.T) {
-	for name, selector := range map[string]string{"cached": "", "hidden": "wherry.dev/children"} {
+	cacheSelectors := map[string]string{
+		"cached": "",                    // selects everything
+		"hidden": "wherry.dev/children", // selects only children
+	}
+	for name, selector := range cacheSelectors {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			foreign := f.configMap("a-home", "theirs")
-			f.must(live.Create(t.Context(), foreign))
-			f.operate(f.selecting(&corev1.ConfigMap{}, selector), noCleanUp)
-			f.eventually(f.conditions, stalled("NameTaken"))
-			f.equal(f.site.Status.Conditions[0].Message,
-				"ConfigMap "+f.ns+"/a-home: the object exists and is not controlled by Site a: use another name, or give it a controller reference")
+			f.create(foreign)
+
+			f.startOperator(f.withLabelSelector(&corev1.ConfigMap{}, selector), noCleanUp)
+
+			f.waitForConditions(stalled("NameTaken"))
+			wantMessage := "ConfigMap " + f.ns + "/a-home: the object exists and is not controlled " +
+				"by Site a: use another name, or give it a controller reference"
+			expect.Equal(t, "message", f.readyCondition().Message, wantMessage)
 			f.wantUnchanged(foreign)
 
-			f.must(live.Delete(t.Context(), foreign)) // no event reaches the Site, but the error is retried
-			f.eventually(f.conditions, waiting("ChildNotReady"))
-			f.equal(f.pages(), "a-home=hello a-news=none")
+			// The error is retried, so the operator needs no event to notice that the name is free.
+			f.delete(foreign)
+			f.waitForConditions(reconciling("ChildNotReady"))
+			f.wantConfigMaps("a-home=hello", "a-news=none")
 		})
 	}
 }
 
+// A stalled Site can be deleted. Its status then reports the progress of the cleanup.
 func TestDeletionDuringAnError(t *testing.T) {
 	f := newFixture(t)
 	foreign := f.configMap("a-home", "theirs")
-	f.must(live.Create(t.Context(), foreign))
-	var repaired atomic.Bool
-	f.operate(ctrl.Options{}, func(*Site) error {
-		if !repaired.Load() {
+	f.create(foreign)
+	var registryIsUp atomic.Bool
+	cleanUp := func() error {
+		if !registryIsUp.Load() {
 			return errors.New("the registry is down")
 		}
 		return nil
-	})
-	f.eventually(f.conditions, stalled("NameTaken"))
-	f.patch(f.site, `{"metadata":{"finalizers":["example.com/unregister","example.com/other"]}}`)
-	f.must(live.Delete(t.Context(), f.site))
-	f.eventually(f.conditions, waiting("Retrying"))
-	f.equal(f.site.Status.Conditions[0].Message, "the registry is down")
+	}
+	f.startOperator(ctrl.Options{}, cleanUp)
+	f.waitForConditions(stalled("NameTaken"))
 
-	repaired.Store(true)
-	f.eventually(f.conditions, "Ready=False/Deleting")
-	f.equal(f.site.Finalizers, []string{"example.com/other"})
-	f.patch(f.site, `{"metadata":{"finalizers":null}}`)
+	// Delete the Site, with a second finalizer beside the operator's. The cleanup fails.
+	f.patch(f.site, `{"metadata":{"finalizers":["example.com/unregister","example.com/other"]}}`)
+	f.delete(f.site)
+	f.waitForConditions(reconciling("Retrying"))
+	expect.Equal(t, "message", f.readyCondition().Message, "the registry is down")
+
+	// Once the cleanup succeeds, the operator removes only its own finalizer.
+	registryIsUp.Store(true)
+	f.waitForConditions("Ready=False/Deleting")
+	expect.Equal(t, "finalizers", f.site.Finalizers, []string{"example.com/other"})
+
+	f.removeFinalizers(f.site)
 	f.wantGone(f.site)
 	f.wantUnchanged(foreign)
 }
 
+// An operator that restarts while everything is up to date only reads.
 func TestRestartSendsNoWrite(t *testing.T) {
 	f := newFixture(t)
-	stop := f.operate(ctrl.Options{}, noCleanUp)
-	f.makeAvailable()
+	stop := f.startOperator(ctrl.Options{}, noCleanUp)
+	f.finishFirstRollout()
 	stop()
-	writes, reconciles := len(f.sent()), f.reconciles.Load()
-	stop = f.operate(ctrl.Options{}, noCleanUp)
-	f.untilAtLeast(func() int { return int(f.reconciles.Load() - reconciles) }, 1)
+	writesBefore := len(f.managerWrites())
+	reconcilesBefore := f.finishedReconciles.Load()
+
+	stop = f.startOperator(ctrl.Options{}, noCleanUp)
+	f.waitUntilTrue("the restarted operator has reconciled", func() bool {
+		return f.finishedReconciles.Load() > reconcilesBefore
+	})
 	stop()
-	f.equal(f.sent()[writes:], []string{})
+
+	expect.Equal(t, "writes after the restart", f.managerWrites()[writesBefore:], []string{})
 	f.wantUnchanged(f.site)
+}
+
+// finishFirstRollout marks the Site's Deployment as available, as the Deployment controller would,
+// and waits until the Site is ready.
+func (f *fixture) finishFirstRollout() {
+	f.Helper()
+	f.waitForConditions(reconciling("ChildNotReady"))
+	f.patchStatus(deploymentFor(f.site),
+		`{"observedGeneration":1,"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1}`)
+	f.waitForConditions("Ready=True/Reconciled")
 }

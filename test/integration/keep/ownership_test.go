@@ -6,319 +6,182 @@ package keep_test
 import (
 	"crypto/sha256"
 	"fmt"
-	"sync"
 	"testing"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// createAgain gives the fixture a new Site with the same name. The children must have no reference to the old one.
-func (f *fixture) createAgain() {
-	f.Helper()
-	f.must(live.Delete(f.Context(), f.site))
-	f.site = &Site{ObjectMeta: f.named("a")}
-	f.must(live.Create(f.Context(), f.site))
-}
+// These tests cover which existing objects an owner may take as its children. Apart from the
+// controller reference, Apply goes by the label wherry.dev/owner, which is a hash of the kinds and
+// names of owner and child. The owner is the fixture's Site "a".
 
-// orphan does to a child what the garbage collector does for --cascade=orphan.
-func (f *fixture) orphan(obj client.Object) {
-	f.Helper()
-	f.patch(obj, `{"metadata":{"ownerReferences":null}}`)
-}
-
-func (f *fixture) wantChild(obj client.Object) {
-	f.Helper()
-	f.wantExists(obj)
-	f.wantControlled(obj, true)
-}
-
+// A PVC without a controller needs no keep.Adopt if it evidently belongs to the Site.
 func TestOwnerGetsItsChildrenBack(t *testing.T) {
-	for name, lose := range map[string]func(f *fixture, claim *unstructured.Unstructured) *fixture{
-		"orphaned": func(f *fixture, claim *unstructured.Unstructured) *fixture {
-			f.orphan(claim)
-			f.createAgain()
-			return f
-		},
-		"restored to another namespace": func(f *fixture, claim *unstructured.Unstructured) *fixture {
-			restored := newNamespace(f.T)
-			backup := restored.object(claimYAML)
-			backup.SetLabels(claim.GetLabels())
-			f.must(live.Create(f.Context(), backup))
-			return restored
-		},
-		"plain owner reference": func(f *fixture, _ *unstructured.Unstructured) *fixture {
-			other := newNamespace(f.T)
-			old := other.object(claimYAML)
-			f.must(controllerutil.SetOwnerReference(other.site, old, scheme))
-			f.must(live.Create(f.Context(), old))
-			return other
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			claim := f.object(claimYAML)
-			f.must(f.apply(claim))
-			f = lose(f, claim)
-			before := f.stored(claimYAML)
-			f.must(f.apply(f.object(claimYAML)))
-			after := f.stored(claimYAML)
-			f.wantChild(after)
-			f.equal(after.GetUID(), before.GetUID())
-			f.equal(len(after.GetOwnerReferences()), 1)
-		})
+	wantPVCIsTakenBack := func(f *fixture) {
+		f.Helper()
+		before := f.getStored(pvcYAML)
+
+		f.mustApplyChild(pvcYAML)
+
+		after := f.getStored(pvcYAML)
+		f.wantControlledBySite(after)
+		expect.Equal(f.T, "UID", after.GetUID(), before.GetUID())
+		expect.Equal(f.T, "number of owners", len(after.GetOwnerReferences()), 1)
 	}
+
+	t.Run("orphaned", func(t *testing.T) {
+		f := newFixture(t)
+		f.orphan(f.mustApplyChild(pvcYAML))
+		f.recreateSite()
+
+		wantPVCIsTakenBack(f)
+	})
+
+	t.Run("restored to another namespace", func(t *testing.T) {
+		source, target := newFixture(t), newSerialFixture(t)
+		original := source.mustApplyChild(pvcYAML)
+		restored := target.object(pvcYAML)
+		restored.SetLabels(original.GetLabels())
+		target.create(restored)
+
+		wantPVCIsTakenBack(target)
+	})
+
+	t.Run("plain owner reference", func(t *testing.T) {
+		f := newFixture(t)
+		pvc := f.object(pvcYAML)
+		f.must(controllerutil.SetOwnerReference(f.site, pvc, scheme))
+		f.create(pvc)
+
+		wantPVCIsTakenBack(f)
+	})
 }
 
+// A PVC that only resembles a child is left alone, and the error does not advise deleting it.
 func TestObjectsThatAreNotTakenBack(t *testing.T) {
-	for name, prepare := range map[string]func(f *fixture){
+	tests := map[string]func(f *fixture){
 		"released while its owner lives": func(f *fixture) {
-			f.must(f.apply(f.object(claimYAML)))
-			f.orphan(f.object(claimYAML))
+			f.orphan(f.mustApplyChild(pvcYAML))
 		},
 		"labels of another child": func(f *fixture) {
-			other, copied := f.object(claimYAML, "name: data", "name: other"), f.object(claimYAML)
-			f.must(f.apply(other))
-			f.orphan(other)
-			f.createAgain()
-			copied.SetLabels(other.GetLabels())
-			f.must(live.Create(f.Context(), copied))
+			otherChild := f.mustApplyChild(pvcYAML.named("other"))
+			f.orphan(otherChild)
+			f.recreateSite()
+			pvc := f.object(pvcYAML)
+			pvc.SetLabels(otherChild.GetLabels())
+			f.create(pvc)
 		},
 		"one of two plain owners": func(f *fixture) {
-			other, shared := f.configMap("other", ""), f.object(claimYAML)
-			f.must(live.Create(f.Context(), other))
-			f.must(controllerutil.SetOwnerReference(f.site, shared, scheme))
-			f.must(controllerutil.SetOwnerReference(other, shared, scheme))
-			f.must(live.Create(f.Context(), shared))
+			secondOwner := f.configMap("other", "")
+			f.create(secondOwner)
+			pvc := f.object(pvcYAML)
+			f.must(controllerutil.SetOwnerReference(f.site, pvc, scheme))
+			f.must(controllerutil.SetOwnerReference(secondOwner, pvc, scheme))
+			f.create(pvc)
 		},
-	} {
+	}
+	for name, createPVC := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			prepare(f)
-			before := f.stored(claimYAML)
-			err := f.apply(f.object(claimYAML))
+			createPVC(f)
+			before := f.getStored(pvcYAML)
+
+			err := f.applyChild(pvcYAML)
+
 			f.wantStalled(err, "NameTaken", "use another name")
-			f.wantNoText(err.Error(), "delete")
+			f.wantNoSubstring(err.Error(), "delete")
 			f.wantUnchanged(before)
 		})
 	}
 }
 
-// The garbage collector would delete what is given to an owner that only an outdated cache still shows.
+// A stale cache can still show a deleted owner. The garbage collector would delete whatever that
+// owner adopted.
 func TestDeletedOwnerTakesNothing(t *testing.T) {
 	f := newFixture(t)
-	claim := f.object(claimYAML)
-	f.must(live.Create(t.Context(), claim))
-	outdated := f.site
-	f.createAgain()
-	f.wantError(everything.Apply(t.Context(), live, outdated, keep.With(f.object(claimYAML), keep.Adopt)), "the owner was deleted")
-	f.wantUnchanged(claim)
+	pvc := f.object(pvcYAML)
+	f.create(pvc)
+	deletedSite := f.site
+	f.recreateSite()
+
+	err := defaultSet.Apply(t.Context(), liveClient, deletedSite, keep.With(f.object(pvcYAML), keep.Adopt))
+
+	f.wantError(err, "the owner was deleted")
+	f.wantUnchanged(pvc)
 }
 
+// keep.Adopt takes over an object that is nobody's child, and never another owner's.
 func TestAdopt(t *testing.T) {
 	f := newFixture(t)
-	foreign := f.object(claimYAML)
-	f.must(live.Create(t.Context(), foreign))
-	f.wantStalled(f.apply(keep.With(f.object(claimYAML, "ReadWriteOnce", "ReadWriteMany"), keep.Adopt)), "Refused", "immutable")
-	f.wantUnchanged(foreign)
-	f.must(f.apply(keep.With(f.object(claimYAML), keep.Adopt)))
-	f.wantChild(foreign)
+	pvc := f.object(pvcYAML)
+	f.create(pvc)
 
-	other := &Site{ObjectMeta: f.named("b")}
-	f.must(live.Create(t.Context(), other))
-	adopt := func() error {
-		return everything.Apply(t.Context(), live, other, keep.With(f.object(claimYAML), keep.Adopt))
+	// An adoption that the server rejects leaves no trace.
+	err := f.applyChild(pvcYAML.with("spec.accessModes", "[ReadWriteMany]"), keep.Adopt)
+	f.wantStalled(err, "Refused", "immutable")
+	f.wantUnchanged(pvc)
+
+	f.mustApplyChild(pvcYAML, keep.Adopt)
+	f.wantControlledBySite(pvc)
+
+	// Another Site cannot adopt the child.
+	otherSite := &Site{ObjectMeta: f.named("b")}
+	f.create(otherSite)
+	adoptForOtherSite := func() error {
+		return defaultSet.Apply(t.Context(), liveClient, otherSite, keep.With(f.object(pvcYAML), keep.Adopt))
 	}
-	f.wantStalled(adopt(), "NameTaken", "controlled by Site a")
-	f.must(f.apply(keep.With(f.object(claimYAML), keep.Retain)))
-	f.wantStalled(adopt(), "NameTaken", "is that of another owner")
+	f.wantStalled(adoptForOtherSite(), "NameTaken", "controlled by Site a")
+
+	// Nor can it once the child is retained, and so has no controller reference.
+	f.mustApplyChild(pvcYAML, keep.Retain)
+	f.wantStalled(adoptForOtherSite(), "NameTaken", "is that of another owner")
 }
 
-func TestRetain(t *testing.T) {
-	for name, create := range map[string]func(f *fixture){
-		"new":     func(*fixture) {},
-		"applied": func(f *fixture) { f.must(f.apply(f.object(claimYAML))) },
-		"created": func(f *fixture) { f.createAsEarlierRelease(f.object(claimYAML)) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			create(f)
-			claim := f.object(claimYAML)
-			f.must(controllerutil.SetControllerReference(f.site, claim, scheme)) // a habit that must do no harm
-			f.must(f.apply(keep.With(claim, keep.Retain)))
-			f.equal(len(claim.GetOwnerReferences()), 0)
-
-			f.must(f.apply())
-			f.must(everything.Delete(t.Context(), live, f.site))
-			f.createAgain()
-			f.must(f.apply(keep.With(f.object(claimYAML), keep.Retain)))
-			f.wantDeleting(f.stored(claimYAML), false)
-			f.equal(f.stored(claimYAML).GetUID(), claim.GetUID())
-
-			f.must(f.apply(f.object(claimYAML))) // without the rule, it is an ordinary child again
-			f.wantChild(claim)
-		})
-	}
-}
-
-func TestRetainComesBeforeEverythingElse(t *testing.T) {
-	retained := func(f *fixture) client.Object { return keep.With(f.object(claimYAML), keep.Retain) }
-	for name, call := range map[string]func(f *fixture){
-		"a stage waits": func(f *fixture) {
-			err := everything.ApplyStages(f.Context(), live, f.site, []client.Object{f.object(webYAML)}, []client.Object{retained(f)})
-			f.wantError(err, "is not ready")
-		},
-		"a child fails": func(f *fixture) {
-			f.wantError(f.apply(f.object(serviceYAML, "80", "-1"), retained(f)), "is invalid")
-		},
-		"the owner is deleted": func(f *fixture) {
-			f.site.DeletionTimestamp = new(metav1.Now())
-			f.must(everything.Delete(f.Context(), live, f.site, f.object(secretYAML), retained(f)))
-			f.wantGone(f.object(secretYAML))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.must(f.apply(f.object(claimYAML), f.object(secretYAML)))
-			call(f)
-			claim := f.stored(claimYAML)
-			f.equal(len(claim.GetOwnerReferences()), 0)
-			f.wantDeleting(claim, false)
-		})
-	}
-}
-
-func TestOnceStoresOnePassword(t *testing.T) {
+// A retained child stays reserved after its owner is deleted. The error says how to release it.
+func TestAdoptionOfWhatADeletedOwnerHasRetained(t *testing.T) {
 	f := newFixture(t)
-	set := setOf(&corev1.SecretList{})
-	secrets := make([]*corev1.Secret, 8)
-	var writers sync.WaitGroup
-	for i := range secrets {
-		secrets[i] = &corev1.Secret{ObjectMeta: f.named("login"), Data: map[string][]byte{"password": {byte(i)}}}
-		writers.Go(func() {
-			err := set.Apply(t.Context(), live, f.site, keep.With(secrets[i], keep.Once))
-			if err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	writers.Wait()
-	stored := &corev1.Secret{ObjectMeta: f.named("login")}
-	f.wantChild(stored)
-	for _, secret := range secrets {
-		f.equal(secret.Data, stored.Data)
-	}
+	pvc := f.mustApplyChild(pvcYAML, keep.Retain)
+	f.delete(f.site)
+	f.site = &Site{ObjectMeta: f.named("b")}
+	f.create(f.site)
+
+	err := f.applyChild(pvcYAML, keep.Adopt)
+
+	f.wantStalled(err, "NameTaken", "remove the label")
+	f.wantNoSubstring(err.Error(), "use another name")
+	f.wantUnchanged(pvc)
+
+	// Follow the advice.
+	f.patch(pvc, `{"metadata":{"labels":{"wherry.dev/owner":null}}}`)
+	adopted := f.mustApplyChild(pvcYAML, keep.Adopt)
+	f.wantControlledBySite(adopted)
+	expect.Equal(t, "UID", adopted.GetUID(), pvc.GetUID())
 }
 
-func TestOnceChangesOnlyTheMarks(t *testing.T) {
-	f := newFixture(t)
-	old := f.object(secretYAML)
-	f.createAsEarlierRelease(old)
-	for _, rule := range []keep.Rule{"", keep.Retain, ""} {
-		secret := f.object(secretYAML, "first", "second")
-		f.must(f.apply(keep.With(secret, keep.Once, rule)))
-		f.equal(f.field(secret, "data"), f.field(old, "data"))
-		f.wantControlled(secret, rule != keep.Retain)
-		f.wantUnchanged(secret)
-	}
-	f.must(f.apply())
-	f.wantGone(old)
-}
-
-func TestChildrenAnywhere(t *testing.T) {
-	f := newFixture(t)
-	tenant := newNamespace(t)
-	set := everything
-	set.Anywhere = true
-	desired := func() []client.Object {
-		return []client.Object{f.object(bindingYAML), tenant.object(secretYAML), f.object(secretYAML)}
-	}
-	f.wantStalled(set.Apply(t.Context(), live, f.site, desired()...), "Refused", "call keep.Finalizer first")
-	sync := func(children ...client.Object) error {
-		f.exists(f.site)
-		done, err := keep.Finalizer(t.Context(), live, f.site, "example.com/children", func() error {
-			return set.Delete(t.Context(), live, f.site)
-		})
-		if done {
-			return err
-		}
-		return set.Apply(t.Context(), live, f.site, children...)
-	}
-	f.must(sync(desired()...))
-	f.equal(len(tenant.stored(secretYAML).GetOwnerReferences()), 0)
-	f.wantChild(f.object(secretYAML))
-
-	copied := tenant.object(secretYAML, "login", "copied")
-	copied.SetLabels(tenant.stored(secretYAML).GetLabels())
-	f.must(live.Create(t.Context(), copied))
-	f.must(sync(desired()[:1]...))
-	f.wantGone(tenant.object(secretYAML))
-
-	binding := f.stored(bindingYAML)
-	f.patch(binding, `{"metadata":{"finalizers":["example.com/slow"]}}`)
-	f.must(live.Delete(t.Context(), f.site))
-	f.wantError(sync(), "ClusterRoleBinding "+f.ns+" is being deleted")
-	f.patch(binding, `{"metadata":{"finalizers":null}}`)
-	f.must(sync())
-	f.wantGone(f.site)
-	f.wantUnchanged(copied)
-}
-
-func TestDeleteWaitsForTheGarbageCollectorToOrphan(t *testing.T) {
-	f := newFixture(t)
-	claim := f.object(claimYAML)
-	f.must(f.apply(claim))
-	f.site.DeletionTimestamp = new(metav1.Now())
-	f.site.Finalizers = []string{metav1.FinalizerOrphanDependents}
-	f.wantError(everything.Delete(t.Context(), live, f.site), "releasing the children")
-	f.wantError(f.apply(), "releasing the children")
-	f.wantUnchanged(claim)
-
-	f.orphan(claim)
-	f.site.Finalizers = nil
-	f.must(everything.Delete(t.Context(), live, f.site))
-	f.wantUnchanged(claim)
-}
-
-func TestOrphanPolicyKeepsDataElsewhere(t *testing.T) {
-	t.Parallel()
-	set := everything
-	set.Anywhere = true
-	for _, orphaned := range []bool{true, false} {
-		f, tenant := newNamespace(t), newNamespace(t)
-		f.site.Finalizers = []string{"example.com/children"}
-		near := f.object(secretYAML)
-		f.must(set.Apply(t.Context(), live, f.site, near, f.object(bindingYAML), tenant.object(claimYAML)))
-		f.site.DeletionTimestamp = new(metav1.Now())
-		if orphaned {
-			f.orphan(near)
-			f.must(set.Delete(t.Context(), live, f.site))
-		} else {
-			f.wantError(set.Delete(t.Context(), live, f.site), "is being deleted") // no controller removes the claim's finalizer
-		}
-		f.wantDeleting(tenant.stored(claimYAML), !orphaned)
-		f.wantGone(f.object(bindingYAML))
-	}
-}
-
-// The labels are stored data: a release must compute the values that earlier ones have written.
+// The labels are stored in users' clusters, so every release must compute the same values. Applying
+// a Deployment that an earlier release has written must not start a rollout.
 func TestUpgradeRestartsNoPod(t *testing.T) {
 	f := newFixture(t)
-	const settings = "serviceAccountName: web, tolerations: [], nodeSelector: {}, volumes"
-	setLabel := fmt.Sprintf("%x", sha256.Sum256([]byte(string(f.site.UID)+"/site-operator")))[:32]
-	ownerLabel := fmt.Sprintf("%x", sha256.Sum256([]byte("Site.example.com//a/Deployment.apps//web")))[:32]
-	old := f.object(webYAML, "volumes", settings)
+	hash := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text)))[:32] }
+	setLabel := hash(string(f.site.UID) + "/site-operator")
+	ownerLabel := hash("Site.example.com//a/Deployment.apps//web")
+
+	// Apply adjusts these three fields. The earlier release sent them as they are, with one label.
+	desired := deploymentYAML.
+		with(podSpec+".serviceAccountName", "web").
+		with(podSpec+".tolerations", "[]").
+		with(podSpec+".nodeSelector", "{}")
+	old := f.object(desired)
 	old.SetLabels(map[string]string{"wherry.dev/children": setLabel})
 	f.must(controllerutil.SetControllerReference(f.site, old, scheme))
-	f.must(live.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(old), client.FieldOwner("site-operator")))
+	f.must(liveClient.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(old), client.FieldOwner("site-operator")))
 
-	web := f.object(webYAML, "volumes", settings)
-	f.must(f.apply(web))
-	f.equal(web.GetGeneration(), int64(1))
-	f.equal(web.GetLabels(), map[string]string{"wherry.dev/children": setLabel, "wherry.dev/owner": ownerLabel})
+	deployment := f.mustApplyChild(desired)
+
+	expect.Equal(t, "generation", deployment.GetGeneration(), 1)
+	wantLabels := map[string]string{"wherry.dev/children": setLabel, "wherry.dev/owner": ownerLabel}
+	expect.Equal(t, "labels", deployment.GetLabels(), wantLabels)
 }

@@ -17,19 +17,17 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// This is an operator with children, a status and a finalizer.
-
-type Reconciler struct {
+// siteReconciler is a small but complete operator, with children, a status and a finalizer. It
+// gives each Site a Deployment, a Service, and a ConfigMap for each page.
+type siteReconciler struct {
 	client.Client
-	Unregister func(*Site) error
+	cleanUp func() error // runs when a Site is deleted
 }
 
-var children = keep.Children{
-	FieldOwner: "site-operator",
-	Kinds:      []client.ObjectList{&corev1.ConfigMapList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{}},
-}
+// siteChildren is the set of children that siteReconciler applies.
+var siteChildren = childSet(&corev1.ConfigMapList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{})
 
-func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+func (r *siteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var site Site
 	if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
@@ -37,44 +35,64 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return keep.Status(ctx, r.Client, &site, r.sync)
 }
 
-func (r *Reconciler) sync(ctx context.Context, site *Site) (ctrl.Result, error) {
-	cleanUp := func() error { return r.Unregister(site) }
-	if done, err := keep.Finalizer(ctx, r.Client, site, "example.com/unregister", cleanUp); done {
+// sync does the work. keep.Status turns its error into the Site's conditions.
+func (r *siteReconciler) sync(ctx context.Context, site *Site) (ctrl.Result, error) {
+	if done, err := keep.Finalizer(ctx, r.Client, site, "example.com/unregister", r.cleanUp); done {
 		return ctrl.Result{}, err
 	}
-	server := deployment(site)
-	if err := children.Apply(ctx, r.Client, site, append(pages(site), service(site), server)...); err != nil {
+
+	deployment := deploymentFor(site)
+	children := append(configMapsFor(site), serviceFor(site), deployment)
+	if err := siteChildren.Apply(ctx, r.Client, site, children...); err != nil {
 		return ctrl.Result{}, err
 	}
-	site.Status.Available = server.Status.AvailableReplicas
-	return ctrl.Result{}, keep.Ready(server)
+
+	// Apply has filled deployment with what is stored, including its status.
+	site.Status.Available = deployment.Status.AvailableReplicas
+	return ctrl.Result{}, keep.Ready(deployment)
 }
 
-func pages(site *Site) (all []client.Object) {
-	for name, text := range site.Spec.Pages {
-		all = append(all, &corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-" + name},
+// startOperator runs a siteReconciler until stop is called or the test ends.
+func (f *fixture) startOperator(options ctrl.Options, cleanUp func() error) (stop func()) {
+	mgr := f.newManager(options)
+	reconciler := &siteReconciler{Client: mgr.GetClient(), cleanUp: cleanUp}
+	counting := reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+		defer f.finishedReconciles.Add(1)
+		return reconciler.Reconcile(ctx, req)
+	})
+
+	sites := ctrl.NewControllerManagedBy(mgr).For(&Site{}, builder.IgnoreOwnStatus).TrackReads()
+	f.must(sites.Complete(counting))
+	return f.start(mgr)
+}
+
+func noCleanUp() error { return nil }
+
+// configMapsFor returns a ConfigMap named "<site>-<page>" for each page.
+func configMapsFor(site *Site) []client.Object {
+	var configMaps []client.Object
+	for page, text := range site.Spec.Pages {
+		configMaps = append(configMaps, &corev1.ConfigMap{
+			ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-" + page},
 			Data:       map[string]string{"index.html": text},
 		})
 	}
-	return all
+	return configMaps
 }
 
-func setUp(mgr ctrl.Manager, r reconcile.Reconciler) error {
-	return ctrl.NewControllerManagedBy(mgr).
-		For(&Site{}, builder.IgnoreOwnStatus).
-		TrackReads().
-		Complete(r)
-}
-
-func service(site *Site) *corev1.Service {
+func serviceFor(site *Site) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name},
-		Spec:       corev1.ServiceSpec{Selector: map[string]string{"site": site.Name}, Ports: []corev1.ServicePort{{Port: 80}}},
+		Spec: corev1.ServiceSpec{
+			Selector: map[string]string{"site": site.Name},
+			Ports:    []corev1.ServicePort{{Port: 80}},
+		},
 	}
 }
 
-func deployment(site *Site) *appsv1.Deployment {
+// deploymentFor returns a Deployment whose labels, selector and pod labels share one map, as they
+// do in many operators.
+func deploymentFor(site *Site) *appsv1.Deployment {
 	labels := map[string]string{"site": site.Name}
 	return &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name, Labels: labels},
@@ -83,8 +101,15 @@ func deployment(site *Site) *appsv1.Deployment {
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: metav1.ObjectMeta{Labels: labels},
 				Spec: corev1.PodSpec{
-					Containers: []corev1.Container{{Name: "web", Image: site.Spec.Image, Ports: []corev1.ContainerPort{{ContainerPort: 80}}}},
-					Volumes:    []corev1.Volume{{Name: "cache", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}},
+					Containers: []corev1.Container{{
+						Name:  "web",
+						Image: site.Spec.Image,
+						Ports: []corev1.ContainerPort{{ContainerPort: 80}},
+					}},
+					Volumes: []corev1.Volume{{
+						Name:         "cache",
+						VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+					}},
 				},
 			},
 		},

@@ -4,127 +4,171 @@
 package keep_test
 
 import (
-	"context"
-	"encoding/base64"
-	"encoding/json"
-	"encoding/pem"
-	"fmt"
-	"net/http/httptest"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/validation/field"
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/webhook"
-	"github.com/wherry-dev/wherry/webhook/admission"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// admit has the server call a webhook for an operation on a resource in the namespace. The server learns of it a moment later.
-func (f *fixture) admit(operation, resource string, handle func(admission.Request) admission.Response) {
-	const configuration = `{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingWebhookConfiguration, metadata: {name: NS},
-		webhooks: [{name: test.example.com, admissionReviewVersions: [v1], sideEffects: None, timeoutSeconds: 30,
-			namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: NS}}, clientConfig: {url: "URL"},
-			rules: [{operations: [OPERATION], apiGroups: [""], apiVersions: [v1], resources: [RESOURCE]}]}]}`
-	handler := func(_ context.Context, r admission.Request) admission.Response { return handle(r) }
-	server := httptest.NewTLSServer(&admission.Webhook{Handler: admission.HandlerFunc(handler)})
-	f.Cleanup(server.Close)
-	obj := f.object(configuration, "URL", server.URL, "OPERATION", operation, "RESOURCE", resource)
-	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	clientConfig := obj.Object["webhooks"].([]any)[0].(map[string]any)["clientConfig"].(map[string]any)
-	clientConfig["caBundle"] = base64.StdEncoding.EncodeToString(ca)
-	f.must(live.Create(f.Context(), obj))
-	f.Cleanup(func() { f.must(live.Delete(context.Background(), obj)) })
-}
+// The rule keep.Replace deletes and recreates a child, but only if an immutable field changes. If
+// the operator crashes at any point of that, the next Apply finishes the replacement.
+func TestReplace(t *testing.T) {
+	forEachCrashPoint(t, func(f *fixture, crashingClient client.Client) error {
+		original := f.mustApplyChild(serviceYAML, keep.Replace)
 
-// inject has a webhook add a field to each new object like the one in a YAML text.
-func (f *fixture) inject(resource, text, path, value string) {
-	f.admit("CREATE", resource, func(admission.Request) admission.Response {
-		return admission.Patched("", webhook.JSONPatchOp{Operation: "add", Path: path, Value: json.RawMessage(value)},
-			webhook.JSONPatchOp{Operation: "add", Path: "/metadata/generateName", Value: "injected"})
+		// The port is mutable, so the Service is updated in place.
+		f.mustApplyChild(serviceYAML.with("spec.ports.0.port", "81"), keep.Replace)
+		expect.Equal(t, "UID", f.getStored(serviceYAML).GetUID(), original.GetUID())
+
+		// The cluster IP is immutable.
+		headless := keep.With(f.object(headlessServiceYAML), keep.Replace)
+		crashErr := defaultSet.Apply(f.Context(), crashingClient, f.site, headless)
+		f.mustApplyChild(headlessServiceYAML, keep.Replace) // after the restart
+		f.wantField(f.getStored(serviceYAML), "spec.clusterIP", `"None"`)
+
+		// Pruning the replacement succeeds.
+		f.must(f.applyChildren( /* none */ ))
+		return crashErr
 	})
-	f.eventually(func() string {
-		probe := f.object(text)
-		if err := live.Create(f.Context(), probe, client.DryRunAll); err != nil {
-			return err.Error()
-		}
-		return probe.GetGenerateName()
-	}, "injected")
 }
 
-func TestPodWithAnInjectedContainerIsReplaced(t *testing.T) {
-	const pod = `{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: "web:1", args: [old]}]}}`
-	const sidecar = `{"name":"mesh","image":"mesh:1"}`
-	for name, added := range map[string][2]string{
-		"sidecar":        {"/spec/containers/-", sidecar},
-		"init container": {"/spec/initContainers", "[" + sidecar + "]"},
-	} {
+// A child stays untouched if its replacement is invalid, or could not take over its pods and PVCs.
+// The original StatefulSet has two replicas, and a claim template "data" of 1Gi.
+func TestChildIsNotReplaced(t *testing.T) {
+	tests := map[string]struct {
+		original, changed manifest
+		wantError         string
+	}{
+		"invalid": {
+			original:  jobYAML,
+			changed:   jobYAML.with(podSpec+".restartPolicy", "Always"),
+			wantError: "the new one would be refused",
+		},
+		"smaller": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with(claimTemplateSize, "1Mi"),
+			wantError: "ask for 1Gi",
+		},
+		"other service": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with("spec.serviceName", "x"),
+			wantError: "the serviceName cannot change",
+		},
+		"other class": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with(claimTemplate+".spec.storageClassName", "fast"),
+			wantError: "only the size",
+		},
+		"other mode": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with(claimTemplate+".spec.accessModes", "[ReadWriteMany]"),
+			wantError: "only the size",
+		},
+		"other template": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with(claimTemplate+".metadata.name", "disk"),
+			wantError: "only the size",
+		},
+		"other selector": {
+			original: statefulSetYAML,
+			changed: statefulSetYAML.
+				with("spec.selector.matchLabels.app", "x").
+				with("spec.template.metadata.labels.app", "x"),
+			wantError: "the selector cannot change",
+		},
+		"no replicas": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with(claimTemplateSize, "2Gi").without("spec.replicas"),
+			wantError: "1 replica instead of 2",
+		},
+		"unbound claim": {
+			original:  statefulSetYAML,
+			changed:   statefulSetYAML.with(claimTemplateSize, "2Gi"),
+			wantError: "enlarge the claim data-db-0",
+		},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			f.inject("pods", pod, added[0], added[1])
-			set, old, changed := setOf(&corev1.PodList{}), f.object(pod), f.object(pod, "old", "new")
-			f.must(set.Apply(t.Context(), live, f.site, keep.With(old, keep.Replace)))
-			f.must(set.Apply(t.Context(), live, f.site, keep.With(changed, keep.Replace)))
-			if changed.GetUID() == old.GetUID() {
-				f.Fatalf("the child still has the UID %s, want a new object", old.GetUID())
-			}
-			f.wantText(f.field(changed, "spec"), `"args":["new"]`)
+			f.create(f.object(pvcYAML.named("data-db-0"))) // the first replica's PVC, still unbound
+			original := f.mustApplyChild(test.original, keep.Replace)
+
+			err := f.applyChild(test.changed, keep.Replace)
+
+			f.wantStalled(err, "Refused", test.wantError)
+			f.wantUnchanged(original)
 		})
 	}
 }
 
-func TestChildWithAnImmutableLabelIsReplaced(t *testing.T) {
+// Creating a StatefulSet expands the PVCs that an earlier one has left behind, but not while they
+// belong to someone else's StatefulSet of the same name.
+func TestNewStatefulSetEnlargesEarlierClaims(t *testing.T) {
 	f := newFixture(t)
-	f.admit("UPDATE", "secrets", func(r admission.Request) admission.Response {
-		var before, after metav1.PartialObjectMetadata
-		if json.Unmarshal(r.OldObject.Raw, &before) != nil || json.Unmarshal(r.Object.Raw, &after) != nil {
-			return admission.Denied("malformed")
-		}
-		if before.Labels["zone"] == after.Labels["zone"] {
-			return admission.Allowed("")
-		}
-		immutable := field.ErrorList{field.Forbidden(field.NewPath("metadata", "labels"), "the zone is immutable")}
-		response := admission.Denied("")
-		response.Result = &apierrors.NewInvalid(schema.GroupKind{Kind: "Secret"}, r.Name, immutable).ErrStatus
-		return response
-	})
-	old, moved := f.object(secretYAML, "login", "login, labels: {zone: a}"), f.object(secretYAML, "login", "login, labels: {zone: b}")
-	f.must(f.apply(keep.With(old, keep.Replace)))
-	f.eventually(func() string {
-		if err := live.Update(t.Context(), moved.DeepCopy(), client.DryRunAll); !apierrors.IsInvalid(err) {
-			return fmt.Sprint(err)
-		}
-		return "the error Invalid"
-	}, "the error Invalid")
-	f.must(f.apply(keep.With(moved, keep.Replace)))
-	f.equal(moved.GetLabels()["zone"], "b")
+	class := f.object(`{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: $NAMESPACE},
+		provisioner: a.b/c, allowVolumeExpansion: true}`)
+	f.create(class)
+	pvc := f.object(pvcYAML.named("data-db-7").with("spec.storageClassName", class.GetName()))
+	f.create(pvc)
+	f.patchStatus(pvc, `{"phase":"Bound"}`)
+	foreign := f.object(statefulSetYAML)
+	f.create(foreign)
+
+	// The cache hides the foreign StatefulSet, so Apply believes that it is creating one.
+	filteredClient := f.cachedClient(f.withLabelSelector(&appsv1.StatefulSet{}, "shown"))
+	set := childSet(&appsv1.StatefulSetList{})
+	applyLarger := func() error {
+		return set.Apply(t.Context(), filteredClient, f.site, keep.With(f.newStatefulSet("3Gi"), keep.Replace))
+	}
+	f.wantStalled(applyLarger(), "NameTaken", "use another name")
+	f.wantUnchanged(pvc)
+
+	// Once the name is free, the PVC grows. Admission may need a moment to see the StorageClass.
+	f.delete(foreign)
+	f.waitUntil("the StatefulSet is applied", applyLarger)
+	f.reload(pvc)
+	f.wantField(pvc, pvcSize, `"3Gi"`)
 }
 
-// An earlier release has applied the ordinary Service, and stored its hash. The server has left it headless.
+// The server accepts an update that drops "clusterIP: None", but leaves the Service headless. Apply
+// treats that like a change of an immutable field.
+func TestHeadlessServiceBecomesAnOrdinaryOne(t *testing.T) {
+	f := newFixture(t)
+	headless := f.mustApplyChild(headlessServiceYAML)
+
+	err := f.applyChild(serviceYAML)
+	f.wantStalled(err, "Refused", "headless")
+	f.wantUnchanged(headless)
+
+	// With Initial, the operator accepts whatever is stored.
+	f.mustApplyChild(serviceYAML, keep.Initial("spec.clusterIP"))
+
+	replaced := f.mustApplyChild(serviceYAML, keep.Replace)
+	f.wantClusterIP(replaced)
+}
+
+// Replace normally skips a child whose annotation has the hash of the desired manifest. A Service
+// that has this hash but is still headless is replaced anyway, and only once.
 func TestServiceThatStayedHeadlessIsReplaced(t *testing.T) {
 	f := newFixture(t)
-	applied := f.object(serviceYAML)
-	f.must(f.apply(keep.With(applied, keep.Replace)))
-	headless := f.object(serviceYAML, "selector", "clusterIP: None, selector")
-	f.must(f.apply(keep.With(headless, keep.Replace)))
-	f.patch(headless, `{"metadata":{"annotations":`+f.field(applied, "metadata.annotations")+`}}`)
+	ordinary := f.mustApplyChild(serviceYAML, keep.Replace)
+	ordinaryAnnotations := f.fieldJSON(ordinary, "metadata.annotations")
+	headless := f.mustApplyChild(headlessServiceYAML, keep.Replace)
+	f.patch(headless, `{"metadata":{"annotations":`+ordinaryAnnotations+`}}`)
 
-	ordinary := f.object(serviceYAML)
-	f.must(f.apply(keep.With(ordinary, keep.Replace)))
-	f.wantText(f.field(ordinary, "spec.clusterIP"), ".")
-	f.must(f.apply(keep.With(f.object(serviceYAML), keep.Replace)))
-	f.wantUnchanged(ordinary)
+	replaced := f.mustApplyChild(serviceYAML, keep.Replace)
+	f.wantClusterIP(replaced)
+
+	f.mustApplyChild(serviceYAML, keep.Replace)
+	f.wantUnchanged(replaced)
 }
 
-func TestServiceThatAWebhookMakesHeadlessIsNotReplaced(t *testing.T) {
-	f := newFixture(t)
-	f.inject("services", serviceYAML, "/spec/clusterIP", `"None"`)
-	service := f.object(serviceYAML)
-	f.must(f.apply(keep.With(service, keep.Replace)))
-	f.wantStalled(f.apply(keep.With(f.object(serviceYAML), keep.Replace)), "Refused", "use the rule Once")
-	f.wantUnchanged(service)
+// wantClusterIP checks that service has a dotted IPv4 address instead of "None".
+func (f *fixture) wantClusterIP(service *unstructured.Unstructured) {
+	f.Helper()
+	expect.Contains(f.T, "spec.clusterIP", f.fieldJSON(service, "spec.clusterIP"), ".")
 }

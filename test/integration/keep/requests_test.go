@@ -7,152 +7,141 @@ import (
 	"context"
 	"net/http"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
-	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/manager/metrics/server"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-type countingKey struct{}
+// These tests cover the requests that Apply sends, and the hints that it logs if the client's
+// configuration causes needless requests or missed events.
 
+// With a cache for unstructured objects, applying unchanged children needs no request at all. Not
+// even a kind that is not installed causes discovery in every reconcile.
 func TestUnchangedRenderedChildrenCostNoRequest(t *testing.T) {
+	type fromApplyKey struct{} // marks Apply's context, to tell its requests from the cache's
 	f := newFixture(t)
-	var requests, quiet atomic.Int32
-	config := rest.CopyConfig(cfg)
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
-		return transport(func(r *http.Request) (*http.Response, error) {
-			if r.Context().Value(countingKey{}) != nil || strings.Contains(r.URL.Path, "absent") || r.URL.Path == "/apis" {
-				requests.Add(1)
-			}
-			return next.RoundTrip(r)
-		})
+	var requests, reconcilesWithoutRequests atomic.Int32
+	options := withClientCache(client.CacheOptions{Unstructured: true})
+	mgr := f.newObservedManager(options, func(r *http.Request) {
+		isFromApply := r.Context().Value(fromApplyKey{}) != nil
+		isDiscovery := r.URL.Path == "/apis" || strings.Contains(r.URL.Path, "absent")
+		if isFromApply || isDiscovery {
+			requests.Add(1)
+		}
 	})
-	options := ctrl.Options{
-		Scheme: scheme, Metrics: server.Options{BindAddress: "0"},
-		Cache:  cache.Options{DefaultNamespaces: map[string]cache.Config{f.ns: {}}},
-		Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}},
-	}
-	options.Controller.SkipNameValidation = new(true)
-	mgr, err := ctrl.NewManager(config, options)
-	f.must(err)
-	set := setOf(unstructuredList("v1", "ServiceList"), unstructuredList("apps/v1", "DeploymentList"),
-		unstructuredList("absent.example.com/v1", "ThingList"))
-	apply := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	set := childSet(
+		unstructuredList("v1", "ServiceList"),
+		unstructuredList("apps/v1", "DeploymentList"),
+		unstructuredList("absent.example.com/v1", "ThingList"),
+	)
+	reconciler := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+		ctx = context.WithValue(ctx, fromApplyKey{}, true)
 		before := requests.Load()
-		err := set.Apply(context.WithValue(ctx, countingKey{}, true), mgr.GetClient(), f.site, f.object(serviceYAML), f.object(webYAML))
+		err := set.Apply(ctx, mgr.GetClient(), f.site, f.object(serviceYAML), f.object(deploymentYAML))
 		if err == nil && requests.Load() == before {
-			quiet.Add(1)
+			reconcilesWithoutRequests.Add(1)
 		}
 		return ctrl.Result{RequeueAfter: pollInterval}, err
 	})
-	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).TrackReads().Complete(apply))
+	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).TrackReads().Complete(reconciler))
+
 	f.start(mgr)
-	f.untilAtLeast(func() int { return int(quiet.Load()) }, 3)
+
+	f.waitUntilTrue("three reconciles have sent no request", func() bool {
+		return reconcilesWithoutRequests.Load() >= 3
+	})
 }
 
-// recordLog returns a context with a logger, and a function that returns what has been logged.
-func recordLog(t *testing.T) (context.Context, func() string) {
-	var mu sync.Mutex
-	var log strings.Builder
-	ctx := ctrl.LoggerInto(t.Context(), funcr.New(func(_, line string) {
-		mu.Lock()
-		defer mu.Unlock()
-		log.WriteString(line)
-	}, funcr.Options{}))
-	return ctx, func() string {
-		mu.Lock()
-		defer mu.Unlock()
-		return log.String()
-	}
-}
-
+// By default, unstructured objects are not cached. The log names the option, but only once.
 func TestLogSaysHowToCacheRenderedChildren(t *testing.T) {
 	f := newFixture(t)
-	ctx, log := recordLog(t)
-	c, set := f.clientOf(ctrl.Options{}), setOf(unstructuredList("v1", "ServiceList"))
+	ctx, readLog := recordLog(t)
+	c := f.cachedClient(ctrl.Options{})
+	set := childSet(unstructuredList("v1", "ServiceList"))
+
 	for range 2 {
 		f.must(set.Apply(ctx, c, f.site, f.object(serviceYAML)))
 	}
-	f.equal(strings.Count(log(), "CacheOptions{Unstructured: true}"), 1)
+
+	expect.Equal(t, "hints in the log", strings.Count(readLog(), "CacheOptions{Unstructured: true}"), 1)
 }
 
 func TestLogNamesAChildsKindInDisableFor(t *testing.T) {
 	f := newFixture(t)
-	ctx, log := recordLog(t)
-	c := f.clientOf(ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}})
-	set := setOf(&corev1.ConfigMapList{}, &corev1.SecretList{})
+	ctx, readLog := recordLog(t)
+	c := f.cachedClient(withClientCache(client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}))
+	set := childSet(&corev1.ConfigMapList{}, &corev1.SecretList{})
+
+	// There is no hint while no child is a Secret, even if the operator reads one.
 	f.must(set.Apply(ctx, c, f.site, f.configMap("page", "x")))
-	f.must(client.IgnoreNotFound(c.Get(ctx, client.ObjectKey{Namespace: f.ns, Name: "no-child"}, &corev1.Secret{})))
-	f.equal(log(), "")
+	err := c.Get(ctx, client.ObjectKey{Namespace: f.ns, Name: "no-child"}, &corev1.Secret{})
+	f.must(client.IgnoreNotFound(err))
+	expect.Equal(t, "log", readLog(), "")
+
+	// Two calls with two Secrets each cause one hint.
 	for range 2 {
-		f.must(set.Apply(ctx, c, f.site, &corev1.Secret{ObjectMeta: f.named("one")}, &corev1.Secret{ObjectMeta: f.named("two")}))
+		f.must(set.Apply(ctx, c, f.site,
+			&corev1.Secret{ObjectMeta: f.named("one")},
+			&corev1.Secret{ObjectMeta: f.named("two")}))
 	}
-	f.equal(strings.Count(log(), "is in DisableFor"), 1)
-	f.wantText(log(), `"kind"="Secret"`)
+	expect.Equal(t, "hints in the log", strings.Count(readLog(), "is in DisableFor"), 1)
+	expect.Contains(t, "log", readLog(), `"kind"="Secret"`)
 }
 
+// TrackReads watches only what the manager's client reads. A controller that relies on it, but
+// applies its children with another client, gets one hint.
 func TestLogSaysThatChildrenOfASecondClientAreNotTracked(t *testing.T) {
-	tracked := (*ctrl.Builder).TrackReads
-	owned := func(b *ctrl.Builder) *ctrl.Builder {
-		return b.TrackReads().Owns(&corev1.ConfigMap{}, builder.OnlyMetadata)
-	}
-	for name, test := range map[string]struct {
-		build  func(*ctrl.Builder) *ctrl.Builder
-		second bool
-		want   int
+	tests := map[string]struct {
+		trackReads, owns, secondClient bool
+		wantHints                      int
 	}{
-		"second client":    {tracked, true, 1},
-		"manager's client": {tracked, false, 0},
-		"with Owns":        {owned, true, 0},
-		"no TrackReads":    {func(b *ctrl.Builder) *ctrl.Builder { return b }, true, 0},
-	} {
+		"second client":    {trackReads: true, secondClient: true, wantHints: 1},
+		"manager's client": {trackReads: true, wantHints: 0},
+		"with Owns":        {trackReads: true, owns: true, secondClient: true, wantHints: 0},
+		"no TrackReads":    {secondClient: true, wantHints: 0},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			logged, log := recordLog(t)
-			mgr := f.newManager(ctrl.Options{Logger: ctrl.LoggerFrom(logged)})
-			apply := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (_ ctrl.Result, err error) {
-				c := mgr.GetClient()
-				if test.second { // a new one in each reconcile, as for impersonation
-					c, err = client.New(cfg, client.Options{Scheme: scheme, Mapper: mgr.GetRESTMapper()})
+			logCtx, readLog := recordLog(t)
+			mgr := f.newManager(ctrl.Options{Logger: ctrl.LoggerFrom(logCtx)})
+			getClient := func() (client.Client, error) {
+				if test.secondClient { // a new one in each reconcile, as for impersonation
+					return client.New(adminConfig, client.Options{Scheme: scheme, Mapper: mgr.GetRESTMapper()})
 				}
-				if err == nil {
-					err = setOf(&corev1.ConfigMapList{}).Apply(ctx, c, f.site, f.configMap("page", "x"))
+				return mgr.GetClient(), nil
+			}
+			reconciler := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+				defer f.finishedReconciles.Add(1)
+				c, err := getClient()
+				if err != nil {
+					return ctrl.Result{}, err
 				}
-				f.reconciles.Add(1)
+				err = childSet(&corev1.ConfigMapList{}).Apply(ctx, c, f.site, f.configMap("page", "x"))
 				return ctrl.Result{RequeueAfter: pollInterval}, err
 			})
-			f.must(test.build(ctrl.NewControllerManagedBy(mgr).For(&Site{})).Complete(apply))
+
+			sites := ctrl.NewControllerManagedBy(mgr).For(&Site{})
+			if test.trackReads {
+				sites = sites.TrackReads()
+			}
+			if test.owns {
+				sites = sites.Owns(&corev1.ConfigMap{}, builder.OnlyMetadata)
+			}
+			f.must(sites.Complete(reconciler))
 			f.start(mgr)
-			f.untilAtLeast(func() int { return int(f.reconciles.Load()) }, 3)
-			f.eventually(f.pages, "page=x")
-			f.equal(strings.Count(log(), "TrackReads does not watch children"), test.want)
+
+			f.waitUntilTrue("three reconciles have run", func() bool { return f.finishedReconciles.Load() >= 3 })
+			f.waitForConfigMaps("page=x")
+			hints := strings.Count(readLog(), "TrackReads does not watch children")
+			expect.Equal(t, "hints in the log", hints, test.wantHints)
 		})
 	}
-}
-
-// The client remembers that a kind was missing. That must not keep it from pruning a child that it has created since.
-func TestKindIsInstalledLater(t *testing.T) {
-	f := newFixture(t)
-	c, set := f.clientOf(ctrl.Options{}), setOf(unstructuredList(f.ns+".example.com/v1", "ThingList"))
-	f.must(set.Apply(t.Context(), c, f.site))
-	f.must(live.Create(t.Context(), f.object(crdYAML)))
-	f.untilSuccess(func() error { return set.Apply(t.Context(), c, f.site, f.object(thingYAML)) })
-	f.must(set.Apply(t.Context(), c, f.site))
-	f.wantGone(f.object(thingYAML))
-
-	f.must(live.Delete(t.Context(), f.object(crdYAML)))
-	f.untilError(func() error {
-		return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList"))
-	})
-	f.must(set.Apply(t.Context(), c, f.site))
 }

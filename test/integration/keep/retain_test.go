@@ -4,253 +4,143 @@
 package keep_test
 
 import (
-	"context"
-	"errors"
-	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-const (
-	namespaceYAML = `{apiVersion: v1, kind: Namespace, metadata: {name: NS-inner}}`
-	crdYAML       = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: things.NS.example.com}, spec: {
-		group: NS.example.com, scope: Namespaced, names: {kind: Thing, plural: things},
-		versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
-	thingYAML = `{apiVersion: NS.example.com/v1, kind: Thing, metadata: {name: a}}`
-)
-
-// holders has objects that take another one with them when they are deleted.
-var holders = map[string]struct{ holder, held string }{
-	"Namespace": {namespaceYAML, strings.Replace(claimYAML, "name: data", "name: data, namespace: NS-inner", 1)},
-	"CRD":       {crdYAML, thingYAML},
-}
-
-// withHolders returns a set for the kinds in holders, and an owner that can have references from all of them.
-func (f *fixture) withHolders() (keep.Children, client.Object) {
-	owner := &corev1.Namespace{}
-	owner.Name = f.ns
-	f.exists(owner)
-	return setOf(&corev1.NamespaceList{}, &corev1.PersistentVolumeClaimList{},
-		unstructuredList("apiextensions.k8s.io/v1", "CustomResourceDefinitionList"), unstructuredList(f.ns+".example.com/v1", "ThingList")), owner
-}
-
-func (f *fixture) wantOutlivesOwner(text string) {
-	f.Helper()
-	obj := f.stored(text)
-	f.wantDeleting(obj, false)
-	f.equal(len(obj.GetOwnerReferences()), 0)
-}
-
-func TestRetainedChildKeepsItsHolder(t *testing.T) {
-	for name, test := range holders {
+// A child with keep.Retain has no owner reference. It survives pruning and the deletion of its
+// owner, and a later owner with the same name gets it back.
+func TestRetain(t *testing.T) {
+	priorStates := map[string]func(f *fixture){
+		"new":     func(*fixture) {},
+		"applied": func(f *fixture) { f.mustApplyChild(pvcYAML) },
+		"created": func(f *fixture) { f.createAsEarlierRelease(f.object(pvcYAML)) },
+	}
+	for name, setUp := range priorStates {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			set, owner := f.withHolders()
-			apply := func(children ...client.Object) error { return set.Apply(t.Context(), live, owner, children...) }
-			f.untilSuccess(func() error { return apply(f.object(test.holder), f.object(test.held)) })
+			setUp(f)
 
-			f.must(apply(f.object(test.holder), keep.With(f.object(test.held), keep.Retain)))
-			f.wantOutlivesOwner(test.holder)
-			f.must(apply(f.object(test.holder)))
-			f.wantOutlivesOwner(test.holder)
+			// Retain even drops a reference that the operator has set out of habit.
+			pvc := f.object(pvcYAML)
+			f.must(controllerutil.SetControllerReference(f.site, pvc, scheme))
+			f.must(f.applyChildren(keep.With(pvc, keep.Retain)))
+			f.wantNoOwners(pvc)
 
-			for range 2 { // the holder follows one call later
-				f.must(apply(f.object(test.holder), f.object(test.held)))
-			}
-			f.equal(len(f.stored(test.holder).GetOwnerReferences()), 1)
+			// Prune, delete the children, and replace the Site. The new one has the same PVC.
+			f.must(f.applyChildren( /* none */ ))
+			f.must(defaultSet.Delete(t.Context(), liveClient, f.site))
+			f.recreateSite()
+			f.mustApplyChild(pvcYAML, keep.Retain)
+			stored := f.getStored(pvcYAML)
+			f.wantNotTerminating(stored)
+			expect.Equal(t, "UID", stored.GetUID(), pvc.GetUID())
 
-			f.must(apply(keep.With(f.object(test.held), keep.Retain)))
-			f.wantOutlivesOwner(test.holder)
-			f.must(set.Delete(t.Context(), live, owner))
-			f.wantOutlivesOwner(test.holder)
-			f.wantOutlivesOwner(test.held)
+			// Without the rule, it is an ordinary child again.
+			f.mustApplyChild(pvcYAML)
+			f.wantControlledBySite(pvc)
 		})
 	}
 }
 
-func TestDeleteKeepsTheHolderOfARetainedChild(t *testing.T) {
-	for name, test := range holders {
+// An existing child is protected as soon as it is passed with Retain, even if the call never gets
+// as far as applying it.
+func TestRetainComesBeforeEverythingElse(t *testing.T) {
+	tests := map[string]func(f *fixture, retainedPVC client.Object){
+		"a stage waits": func(f *fixture, retainedPVC client.Object) {
+			neverReady := stage{f.object(deploymentYAML)}
+			err := defaultSet.ApplyStages(f.Context(), liveClient, f.site, neverReady, stage{retainedPVC})
+			f.wantError(err, "is not ready")
+		},
+		"a child fails": func(f *fixture, retainedPVC client.Object) {
+			invalid := f.object(serviceYAML.with("spec.ports.0.port", "-1"))
+			f.wantError(f.applyChildren(invalid, retainedPVC), "is invalid")
+		},
+		"the owner is deleted": func(f *fixture, retainedPVC client.Object) {
+			f.site.DeletionTimestamp = new(metav1.Now())
+			f.must(defaultSet.Delete(f.Context(), liveClient, f.site, f.object(secretYAML), retainedPVC))
+			f.wantGone(f.object(secretYAML))
+		},
+	}
+	for name, call := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			set, owner := f.withHolders()
-			f.untilSuccess(func() error {
-				return set.Apply(t.Context(), live, owner, f.object(test.holder), f.object(test.held))
-			})
-			f.must(set.Delete(t.Context(), live, owner, keep.With(f.object(test.held), keep.Retain)))
-			f.wantOutlivesOwner(test.holder)
-			f.wantOutlivesOwner(test.held)
+			f.must(f.applyChildren(f.object(pvcYAML), f.object(secretYAML)))
+
+			call(f, keep.With(f.object(pvcYAML), keep.Retain))
+
+			f.wantOutlivesOwner(pvcYAML)
 		})
 	}
 }
 
-func TestRetainedChildNeedsAnEarlierStage(t *testing.T) {
-	for name, test := range holders {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			set, owner := f.withHolders()
-			c := live
-			if name == "Namespace" {
-				selector := labels.SelectorFromSet(labels.Set{corev1.LabelMetadataName: f.ns + "-inner"})
-				c = f.clientOf(ctrl.Options{Cache: cache.Options{NamespaceSelector: selector}, Client: client.Options{
-					Cache: &client.CacheOptions{Unstructured: true},
-				}})
-			}
-			apply := func() error {
-				first, second := f.object(test.holder), keep.With(f.object(test.held), keep.Retain)
-				return set.ApplyStages(t.Context(), c, owner, []client.Object{first}, []client.Object{second})
-			}
-			t.Log(apply()) // the second stage may have to wait
-			f.wantExists(f.object(test.holder))
-			f.untilSuccess(func() error { return apply() })
-			f.wantOutlivesOwner(test.held)
-		})
-	}
-}
-
+// Retain also takes effect if Apply refuses its arguments.
 func TestInvalidChildPreventsNoRetain(t *testing.T) {
 	t.Parallel()
-	for _, call := range []func(f *fixture, pvc client.Object) error{
-		func(f *fixture, pvc client.Object) error {
-			return f.apply(keep.With(f.object(secretYAML), "no rule"), pvc)
+	tests := map[string]func(f *fixture, retainedPVC client.Object) error{
+		"another child has an unknown rule": func(f *fixture, retainedPVC client.Object) error {
+			return f.applyChildren(keep.With(f.object(secretYAML), "unknown rule"), retainedPVC)
 		},
-		func(f *fixture, pvc client.Object) error { return f.apply(f.configMap("", "no name"), pvc) },
-		func(f *fixture, pvc client.Object) error { return f.apply(keep.With(pvc, keep.Replace)) },
-		func(f *fixture, pvc client.Object) error { return f.apply(f.object(claimYAML), pvc) },
-	} {
-		f := newNamespace(t)
-		f.must(f.apply(f.object(claimYAML)))
-		f.wantStalled(call(f, keep.With(f.object(claimYAML), keep.Retain)), "Refused", "")
-		f.wantOutlivesOwner(claimYAML)
-	}
-}
-
-func TestRetainRetriesAConflict(t *testing.T) {
-	f := newFixture(t)
-	f.must(f.apply(f.object(claimYAML)))
-	c, err := client.NewWithWatch(cfg, client.Options{Scheme: scheme})
-	f.must(err)
-	binding := interceptor.NewClient(c, interceptor.Funcs{
-		Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-			f.patch(f.object(claimYAML), `{"spec":{"volumeName":"disk"}}`) // only the first one changes the PVC
-			return c.Patch(ctx, obj, patch, opts...)
+		"another child has no name": func(f *fixture, retainedPVC client.Object) error {
+			return f.applyChildren(f.configMap("", "no name"), retainedPVC)
 		},
-	})
-	f.must(everything.Apply(t.Context(), binding, f.site, keep.With(f.object(claimYAML), keep.Retain)))
-	f.wantOutlivesOwner(claimYAML)
-}
-
-func TestHolderOfAWantedChildIsNotPruned(t *testing.T) {
-	f := newFixture(t)
-	set, owner := f.withHolders()
-	namespace, pvc := f.object(namespaceYAML), holders["Namespace"].held
-	f.must(set.Apply(t.Context(), live, owner, namespace, f.object(pvc)))
-	f.must(set.Apply(t.Context(), live, owner, f.object(pvc)))
-	f.wantUnchanged(namespace)
-	f.must(set.Apply(t.Context(), live, owner))
-	if f.exists(namespace) {
-		f.wantDeleting(namespace, true)
+		"the rules conflict": func(f *fixture, retainedPVC client.Object) error {
+			return f.applyChildren(keep.With(retainedPVC, keep.Replace))
+		},
+		"the child is passed twice": func(f *fixture, retainedPVC client.Object) error {
+			return f.applyChildren(f.object(pvcYAML), retainedPVC)
+		},
 	}
-}
+	for name, invalidCall := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newSerialFixture(t)
+			f.mustApplyChild(pvcYAML)
 
-func TestChildElsewhereIsRetainedWhenItChangesSets(t *testing.T) {
-	f, tenant := newFixture(t), newNamespace(t)
-	f.site.Finalizers = []string{"example.com/children"}
-	earlier := everything
-	earlier.Anywhere = true
-	later := earlier
-	later.FieldOwner = "later"
-	f.must(earlier.Apply(t.Context(), live, f.site, tenant.object(claimYAML)))
-	waits, retained := f.object(webYAML), keep.With(tenant.object(claimYAML), keep.Retain)
-	f.wantError(later.ApplyStages(t.Context(), live, f.site, []client.Object{waits}, []client.Object{retained}), "is not ready")
-	f.must(earlier.Apply(t.Context(), live, f.site))
-	tenant.wantOutlivesOwner(claimYAML)
-}
+			err := invalidCall(f, keep.With(f.object(pvcYAML), keep.Retain))
 
-func TestHolderInAnotherSet(t *testing.T) {
-	for _, ownerKind := range []string{"Namespace", "Site"} {
-		for _, order := range []string{"holder first", "holder last"} {
-			t.Run(ownerKind+" "+order, func(t *testing.T) {
-				f := newFixture(t)
-				outer, owner := f.withHolders()
-				outer.Anywhere = true
-				if ownerKind == "Site" {
-					owner, f.site.Finalizers = f.site, []string{"example.com/children"}
-				}
-				inner, pvc := outer, holders["Namespace"].held
-				inner.FieldOwner = "inner"
-				f.must(outer.Apply(t.Context(), live, owner, f.object(namespaceYAML)))
-				f.equal(f.reconcileTimes(2, func(ctx context.Context, _ int) error {
-					holder := func() error { return outer.Apply(ctx, live, owner, f.object(namespaceYAML)) }
-					held := func() error { return inner.Apply(ctx, live, owner, keep.With(f.object(pvc), keep.Retain)) }
-					if order == "holder first" {
-						return errors.Join(holder(), held())
-					}
-					return errors.Join(held(), holder())
-				}), make([]error, 2))
-				f.wantOutlivesOwner(namespaceYAML)
-				f.must(outer.Delete(t.Context(), live, owner))
-				f.wantOutlivesOwner(namespaceYAML)
-				f.wantOutlivesOwner(pvc)
-			})
-		}
-	}
-}
-
-func TestHolderInASetThatCannotSeeTheRetainedChild(t *testing.T) {
-	f := newFixture(t)
-	inner, owner := f.withHolders()
-	outer := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
-	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-		pvc := keep.With(f.object(holders["Namespace"].held), keep.Retain)
-		return errors.Join(outer.Apply(ctx, live, owner, f.object(namespaceYAML)), inner.Apply(ctx, live, owner, pvc))
-	})
-	f.wantStalled(errs[0], "Refused", `add PersistentVolumeClaim to the Kinds of the set "outer"`)
-}
-
-func TestRetainedObjectOfAnotherOwnerIsLogged(t *testing.T) {
-	f := newFixture(t)
-	set, owner := f.withHolders()
-	set.Anywhere = true
-	f.must(set.Apply(t.Context(), live, owner, f.object(namespaceYAML)))
-	f.must(set.Apply(t.Context(), live, f.site, keep.With(f.object(holders["Namespace"].held), keep.Retain)))
-	ctx, log := recordLog(t)
-	f.must(set.Delete(ctx, live, owner))
-	f.wantOutlivesOwner(namespaceYAML)
-	f.wantText(log(), "PersistentVolumeClaim "+f.ns+"-inner/data")
-}
-
-// A renderer gives each object a namespace. That this one needs none is known only when its CRD is served.
-func TestClusterScopedResourceWithANamespace(t *testing.T) {
-	for _, ownerKind := range []string{"Namespace", "Site"} {
-		t.Run(ownerKind, func(t *testing.T) {
-			f := newFixture(t)
-			set, owner := f.withHolders()
-			set.Anywhere = true
-			if ownerKind == "Site" {
-				owner, f.site.Finalizers = f.site, []string{"example.com/children"}
-			}
-			c, err := client.NewWithWatch(cfg, client.Options{Scheme: scheme})
-			f.must(err)
-			servedAtOnce := interceptor.NewClient(c, interceptor.Funcs{
-				Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-					defer f.untilSuccess(func() error { return c.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) })
-					return c.Patch(ctx, obj, patch, opts...)
-				},
-			})
-			first := f.object(thingYAML)
-			for _, thing := range []client.Object{first, f.object(thingYAML)} {
-				f.must(set.Apply(t.Context(), servedAtOnce, owner, f.object(crdYAML, "Namespaced", "Cluster"), thing))
-				f.must(c.Get(t.Context(), client.ObjectKey{Name: "a"}, thing))
-				f.equal(thing.GetResourceVersion(), first.GetResourceVersion())
-			}
+			f.wantStalled(err, "Refused", anyMessage)
+			f.wantOutlivesOwner(pvcYAML)
 		})
 	}
+}
+
+// The PVC is bound to a volume between Apply's read and its write.
+func TestRetainRetriesAConflict(t *testing.T) {
+	f := newFixture(t)
+	f.mustApplyChild(pvcYAML)
+	racingClient := f.clientWithHook(func(verb string, _ client.Object) error {
+		if verb == "patch" {
+			// This changes the PVC only the first time, so there is exactly one conflict.
+			f.patch(f.object(pvcYAML), `{"spec":{"volumeName":"disk"}}`)
+		}
+		return nil
+	})
+
+	f.must(defaultSet.Apply(t.Context(), racingClient, f.site, keep.With(f.object(pvcYAML), keep.Retain)))
+
+	f.wantOutlivesOwner(pvcYAML)
+}
+
+// A PVC in another namespace moves to a new set, which retains it but is still waiting in an
+// earlier stage. The old set must not prune it.
+func TestChildElsewhereIsRetainedWhenItChangesSets(t *testing.T) {
+	f, elsewhere := newFixture(t), newSerialFixture(t)
+	f.site.Finalizers = []string{childrenFinalizer}
+	oldSet, newSet := anywhereSet, anywhereSet
+	newSet.FieldOwner = "later"
+	f.must(oldSet.Apply(t.Context(), liveClient, f.site, elsewhere.object(pvcYAML)))
+
+	err := newSet.ApplyStages(t.Context(), liveClient, f.site,
+		stage{f.object(deploymentYAML)},
+		stage{keep.With(elsewhere.object(pvcYAML), keep.Retain)})
+	f.wantError(err, "is not ready")
+
+	f.must(oldSet.Apply(t.Context(), liveClient, f.site))
+	elsewhere.wantOutlivesOwner(pvcYAML)
 }

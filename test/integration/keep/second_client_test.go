@@ -14,43 +14,53 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// secondClient returns a client for the same cluster, with a RESTMapper of its own.
-func (f *fixture) secondClient() client.Client {
-	c, err := client.New(cfg, client.Options{Scheme: scheme})
-	f.must(err)
-	return c
-}
+// Apply compares the calls of one reconcile, to keep one set from endangering a child that another
+// set retains. That must also work if the calls use different clients for the same cluster.
 
+// One set applies a Namespace, and another a retained PVC inside it. Deleting the Namespace would
+// delete the PVC, so the Namespace must be retained too.
 func TestHolderThroughASecondClient(t *testing.T) {
 	f := newFixture(t)
-	inner, owner := f.withHolders()
-	outer := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
-	second, pvc := f.secondClient(), holders["Namespace"].held
-	applyBoth := func(ctx context.Context, _ int) error {
-		err := outer.Apply(ctx, live, owner, f.object(namespaceYAML))
-		return errors.Join(err, inner.Apply(ctx, second, owner, keep.With(f.object(pvc), keep.Retain)))
+	secondClient := f.newClient(adminConfig)
+	owner := f.clusterScopedOwner()
+	namespaceSet := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
+	pvcSet := f.holderSet()
+	applyBothSets := func(ctx context.Context) error {
+		return errors.Join(
+			namespaceSet.Apply(ctx, liveClient, owner, f.object(namespaceYAML)),
+			pvcSet.Apply(ctx, secondClient, owner, keep.With(f.object(pvcInNamespaceYAML), keep.Retain)))
 	}
-	for _, err := range f.reconcileTimes(2, applyBoth) {
+
+	// The Namespace's set does not list PVCs, so it could not protect this one. It is not created.
+	for _, err := range f.reconcileTimes(2, applyBothSets) {
 		f.wantStalled(err, "Refused", `add PersistentVolumeClaim to the Kinds of the set "outer"`)
 	}
-	f.wantGone(f.object(pvc))
+	f.wantGone(f.object(pvcInNamespaceYAML))
 
-	outer.Kinds = append(outer.Kinds, &corev1.PersistentVolumeClaimList{})
-	f.must(f.reconcileTimes(1, applyBoth)[0])
+	// Follow the advice.
+	namespaceSet.Kinds = append(namespaceSet.Kinds, &corev1.PersistentVolumeClaimList{})
+	f.must(f.reconcileOnce(applyBothSets))
 	f.wantOutlivesOwner(namespaceYAML)
-	f.must(outer.Delete(t.Context(), live, owner))
+
+	// Now both objects survive the deletion of the Namespace's set.
+	f.must(namespaceSet.Delete(t.Context(), liveClient, owner))
 	f.wantOutlivesOwner(namespaceYAML)
-	f.wantOutlivesOwner(pvc)
+	f.wantOutlivesOwner(pvcInNamespaceYAML)
 }
 
+// A second set must not turn a PVC that the first has retained into an ordinary child.
 func TestSecondClientTakesBackNoRetainedChild(t *testing.T) {
 	f := newFixture(t)
-	data, second := setOf(&corev1.PersistentVolumeClaimList{}), f.secondClient()
-	other := keep.Children{FieldOwner: "other", Kinds: data.Kinds}
-	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-		err := data.Apply(ctx, live, f.site, keep.With(f.object(claimYAML), keep.Retain))
-		return errors.Join(err, other.Apply(ctx, second, f.site, f.object(claimYAML)))
+	secondClient := f.newClient(adminConfig)
+	retainingSet := childSet(&corev1.PersistentVolumeClaimList{})
+	otherSet := keep.Children{FieldOwner: "other", Kinds: retainingSet.Kinds}
+
+	err := f.reconcileOnce(func(ctx context.Context) error {
+		return errors.Join(
+			retainingSet.Apply(ctx, liveClient, f.site, keep.With(f.object(pvcYAML), keep.Retain)),
+			otherSet.Apply(ctx, secondClient, f.site, f.object(pvcYAML)))
 	})
-	f.wantStalled(errs[0], "Refused", "pass it to only one of the sets")
-	f.wantOutlivesOwner(claimYAML)
+
+	f.wantStalled(err, "Refused", "pass it to only one of the sets")
+	f.wantOutlivesOwner(pvcYAML)
 }

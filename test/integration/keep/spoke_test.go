@@ -22,104 +22,126 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-func (f *fixture) clientFor(config *rest.Config) client.Client {
-	f.Helper()
-	c, err := client.New(config, client.Options{Scheme: scheme})
-	f.must(err)
-	return c
-}
+// In these tests, one reconcile applies a Namespace through one client, and a retained Secret in a
+// namespace of that name through another. If both clients reach the same cluster, deleting the
+// Namespace would delete the Secret, so Apply must refuse the Secret. Otherwise it must accept it.
 
-// tenantConfig is for a user who may use only the Secrets in the namespace of the test.
-func (f *fixture) tenantConfig() *rest.Config {
-	rule := rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"secrets"}, Verbs: []string{"*"}}
-	f.must(live.Create(f.Context(), &rbacv1.Role{ObjectMeta: f.named("tenant"), Rules: []rbacv1.PolicyRule{rule}}))
-	f.must(live.Create(f.Context(), &rbacv1.RoleBinding{
-		ObjectMeta: f.named("tenant"),
-		RoleRef:    rbacv1.RoleRef{Kind: "Role", Name: "tenant"},
-		Subjects:   []rbacv1.Subject{{Kind: "User", Name: f.ns}},
-	}))
-	config := rest.CopyConfig(cfg)
-	config.Impersonate.UserName = f.ns
-	c := f.clientFor(config)
-	f.untilSuccess(func() error { return c.List(f.Context(), &corev1.SecretList{}, client.InNamespace(f.ns)) })
-	return config
-}
-
-// applyNamespaceAndSecret applies the Namespace of the test with one client, and then a retained
-// Secret in that namespace with another.
-func (f *fixture) applyNamespaceAndSecret(first, second client.Client) (ofNamespace, ofSecret error) {
-	f.patch(f.site, `{"metadata":{"finalizers":["example.com/children"]}}`)
-	outer := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}, Anywhere: true}
-	ofSecret = f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-		namespace := &corev1.Namespace{}
-		namespace.Name = f.ns
-		ofNamespace = outer.Apply(ctx, first, f.site, keep.With(namespace, keep.Adopt))
-		return setOf(&corev1.SecretList{}).Apply(ctx, second, f.site, keep.With(f.object(secretYAML), keep.Retain))
-	})[0]
-	return ofNamespace, ofSecret
-}
-
+// The hub is the operator's own cluster, and the spoke is a second one. Apply must tell them apart
+// even if it cannot read the Namespace in both to compare the UIDs.
 func TestNamespaceInASpokeHoldsUpNoSecretInTheHub(t *testing.T) {
-	f, env := newFixture(t), &envtest.Environment{}
-	config, err := env.Start()
+	f := newFixture(t)
+	spoke := &envtest.Environment{}
+	spokeConfig, err := spoke.Start()
 	f.must(err)
-	t.Cleanup(func() { f.must(env.Stop()) })
-	spoke := f.clientFor(config)
+	t.Cleanup(func() { f.must(spoke.Stop()) })
+	spokeClient := f.newClient(spokeConfig)
 
 	t.Run("the role lacks namespaces", func(t *testing.T) {
-		f := newNamespace(t)
-		ofNamespace, ofSecret := f.applyNamespaceAndSecret(spoke, f.clientFor(f.tenantConfig()))
-		f.must(ofNamespace)
-		f.must(ofSecret)
+		f := newSerialFixture(t)
+		hubClient := f.newClient(tenantConfig(f))
+
+		namespaceErr, secretErr := f.applyNamespaceAndSecret(spokeClient, hubClient)
+
+		f.must(namespaceErr, secretErr)
 		f.wantOutlivesOwner(secretYAML)
 	})
+
+	// This subtest stops the spoke, so it must be the last.
 	t.Run("the spoke is down", func(t *testing.T) {
-		f := newNamespace(t)
-		f.must(env.Stop())
-		ofNamespace, ofSecret := f.applyNamespaceAndSecret(spoke, live)
-		f.wantError(ofNamespace, "Namespace "+f.ns)
-		f.must(ofSecret)
+		f := newSerialFixture(t)
+		f.must(spoke.Stop())
+
+		namespaceErr, secretErr := f.applyNamespaceAndSecret(spokeClient, liveClient)
+
+		f.wantError(namespaceErr, "Namespace "+f.ns)
+		f.must(secretErr)
 		f.wantOutlivesOwner(secretYAML)
 	})
 }
 
+// The second client reaches the same cluster, with other permissions or by another route.
 func TestOneClusterIsRecognisedThroughAnyClient(t *testing.T) {
-	for name, configOf := range map[string]func(*fixture) *rest.Config{
-		"a tenant": (*fixture).tenantConfig,
-		"a tenant without the CA": func(f *fixture) *rest.Config {
-			config := f.tenantConfig()
-			config.Host, config.CAData, config.Insecure = strings.TrimSuffix(config.Host, "/")+"/", nil, true
-			return config
-		},
-		"a tenant at another address, with the CA in a file": func(f *fixture) *rest.Config {
-			config := f.tenantConfig()
-			config.Host, config.CAFile = strings.Replace(config.Host, "127.0.0.1", "localhost", 1), filepath.Join(f.TempDir(), "ca.crt")
-			if config.Host == cfg.Host {
-				f.Fatalf("both configs have the host %s, want two addresses", cfg.Host)
-			}
-			f.must(os.WriteFile(config.CAFile, config.CAData, 0o600))
-			config.CAData = nil
-			return config
-		},
-		"an administrator behind a proxy": func(f *fixture) *rest.Config {
-			target, err := url.Parse(cfg.Host)
-			f.must(err)
-			proxy := httputil.NewSingleHostReverseProxy(target)
-			proxy.Transport, err = rest.TransportFor(cfg)
-			f.must(err)
-			server := httptest.NewServer(proxy)
-			f.Cleanup(server.Close)
-			return &rest.Config{Host: server.URL}
-		},
-	} {
+	tests := map[string]func(*fixture) *rest.Config{
+		"a tenant":                tenantConfig,
+		"a tenant without the CA": insecureTenantConfig,
+		"a tenant at another address, with the CA in a file": localhostTenantConfig,
+		"an administrator behind a proxy":                    proxiedAdminConfig,
+	}
+	for name, newConfig := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newNamespace(t)
-			second := f.clientFor(configOf(f))
-			f.must(second.List(t.Context(), &corev1.SecretList{}, client.InNamespace(f.ns)))
-			ofNamespace, ofSecret := f.applyNamespaceAndSecret(live, second)
-			f.must(ofNamespace)
-			f.wantStalled(ofSecret, "Refused", `add Secret to the Kinds of the set "outer"`)
+			f := newSerialFixture(t)
+			secondClient := f.newClient(newConfig(f))
+			f.must(f.listSecrets(secondClient)) // the config works
+
+			namespaceErr, secretErr := f.applyNamespaceAndSecret(liveClient, secondClient)
+
+			f.must(namespaceErr)
+			f.wantStalled(secretErr, "Refused", `add Secret to the Kinds of the set "outer"`)
 			f.wantGone(f.object(secretYAML))
 		})
 	}
+}
+
+// applyNamespaceAndSecret runs one reconcile that applies the test's Namespace in the set "outer",
+// and then a retained Secret in another set.
+func (f *fixture) applyNamespaceAndSecret(namespaceClient, secretClient client.Client) (namespaceErr, secretErr error) {
+	f.addFinalizer(f.site, childrenFinalizer)
+	namespaceSet := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}, Anywhere: true}
+	secretSet := childSet(&corev1.SecretList{})
+
+	secretErr = f.reconcileOnce(func(ctx context.Context) error {
+		namespaceErr = namespaceSet.Apply(ctx, namespaceClient, f.site, keep.With(namespaceNamed(f.ns), keep.Adopt))
+		return secretSet.Apply(ctx, secretClient, f.site, keep.With(f.object(secretYAML), keep.Retain))
+	})
+	return namespaceErr, secretErr
+}
+
+func (f *fixture) listSecrets(c client.Client) error {
+	return c.List(f.Context(), &corev1.SecretList{}, client.InNamespace(f.ns))
+}
+
+// tenantConfig is for a user who may use the Secrets in the test's namespace, and nothing else.
+func tenantConfig(f *fixture) *rest.Config {
+	rule := rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"secrets"}, Verbs: []string{"*"}}
+	tenant := f.configWithRole(rule)
+	c := f.newClient(tenant)
+	f.waitUntil("the role is in effect", func() error { return f.listSecrets(c) })
+	return tenant
+}
+
+// insecureTenantConfig verifies no certificate, and spells the address with a trailing slash.
+func insecureTenantConfig(f *fixture) *rest.Config {
+	tenant := tenantConfig(f)
+	tenant.Host = strings.TrimSuffix(tenant.Host, "/") + "/"
+	tenant.CAData = nil
+	tenant.Insecure = true
+	return tenant
+}
+
+// localhostTenantConfig shares only the CA with adminConfig, and reads it from a file.
+func localhostTenantConfig(f *fixture) *rest.Config {
+	tenant := tenantConfig(f)
+	tenant.Host = strings.Replace(tenant.Host, "127.0.0.1", "localhost", 1)
+	if tenant.Host == adminConfig.Host {
+		f.Fatalf("both configs have the host %s, want two addresses", adminConfig.Host)
+	}
+
+	tenant.CAFile = filepath.Join(f.TempDir(), "ca.crt")
+	f.must(os.WriteFile(tenant.CAFile, tenant.CAData, 0o600))
+	tenant.CAData = nil
+	return tenant
+}
+
+// proxiedAdminConfig shares neither the address nor the CA with adminConfig, but can read
+// Namespaces.
+func proxiedAdminConfig(f *fixture) *rest.Config {
+	target, err := url.Parse(adminConfig.Host)
+	f.must(err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport, err = rest.TransportFor(adminConfig)
+	f.must(err)
+
+	server := httptest.NewServer(proxy)
+	f.Cleanup(server.Close)
+	return &rest.Config{Host: server.URL}
 }

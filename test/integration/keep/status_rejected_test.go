@@ -8,70 +8,79 @@ import (
 	"errors"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// invalidStatuses are mistakes for which the API server rejects a whole status.
-var invalidStatuses = map[string]struct {
-	set       func(*SiteStatus)
-	wantError string
-}{
-	"a phase outside the enum": {
-		set:       func(s *SiteStatus) { s.Phase = "Broken" },
-		wantError: `Unsupported value: "Broken"`,
-	},
-	"a condition without a time": {
-		set: func(s *SiteStatus) {
-			s.Conditions = append(s.Conditions, metav1.Condition{Type: "Degraded", Status: "True", Reason: "Down"})
-		},
-		wantError: "meta.SetStatusCondition",
-	},
-}
-
+// If the server rejects the status of a failed reconcile, the object must not go on showing
+// Ready=True. keep.Status then writes Ready=False, and leaves the other stored fields as they are.
 func TestRejectedStatusEndsReady(t *testing.T) {
-	for name, test := range invalidStatuses {
-		for cacheName, options := range managers {
+	tests := map[string]struct {
+		makeInvalid func(*SiteStatus)
+		wantError   string
+	}{
+		"a phase outside the enum": {
+			makeInvalid: func(status *SiteStatus) { status.Phase = "Broken" },
+			wantError:   `Unsupported value: "Broken"`,
+		},
+		"a condition without a time": {
+			makeInvalid: func(status *SiteStatus) {
+				degraded := metav1.Condition{Type: "Degraded", Status: "True", Reason: "Down"}
+				status.Conditions = append(status.Conditions, degraded)
+			},
+			wantError: "meta.SetStatusCondition", // the error recommends this function
+		},
+	}
+	setRunning := func(status *SiteStatus) { status.Phase = "Running" }
+
+	for name, test := range tests {
+		for cacheName, options := range cacheConfigurations {
 			t.Run(name+"/"+cacheName, func(t *testing.T) {
 				f := newFixture(t)
-				c := f.clientOf(options())
-				reconcile := func(set func(*SiteStatus), workErr error) error {
-					f.exists(f.site)
-					_, err := keep.Status(t.Context(), c, f.site, func(_ context.Context, site *Site) (ctrl.Result, error) {
-						set(&site.Status)
-						return ctrl.Result{}, workErr
-					})
-					f.exists(f.site)
-					return err
-				}
-				running := func(s *SiteStatus) { s.Phase = "Running" }
+				c := f.cachedClient(options())
 
-				f.must(reconcile(running, nil))
+				// Generation 1 becomes ready, and then the spec changes.
+				f.must(f.reconcileStatus(c, setRunning, nil))
 				f.site.Spec.Image = "web:2"
-				f.must(live.Update(t.Context(), f.site))
+				f.must(liveClient.Update(t.Context(), f.site))
 
-				// The new generation must not count as observed, and no message may get outdated.
-				f.wantError(reconcile(test.set, errors.New("the database is down")), test.wantError)
-				ready := meta.FindStatusCondition(f.site.Status.Conditions, "Ready")
-				f.equal(ready.Status, metav1.ConditionFalse)
-				f.equal(ready.Reason, "Retrying")
-				f.equal(ready.Message, "the API server rejected the status: see the operator's log for the cause")
-				f.equal(ready.ObservedGeneration, int64(1))
-				f.equal(f.site.Status.ObservedGeneration, int64(1))
-				f.equal(f.site.Status.Phase, "Running")
+				// The status is rejected, so generation 2 does not count as observed.
+				err := f.reconcileStatus(c, test.makeInvalid, errors.New("the database is down"))
+				f.wantError(err, test.wantError)
+				ready := f.readyCondition()
+				expect.Equal(t, "Ready status", ready.Status, metav1.ConditionFalse)
+				expect.Equal(t, "Ready reason", ready.Reason, "Retrying")
+				expect.Equal(t, "Ready message", ready.Message,
+					"the API server rejected the status: see the operator's log for the cause")
+				expect.Equal(t, "Ready observedGeneration", ready.ObservedGeneration, 1)
+				expect.Equal(t, "observedGeneration", f.site.Status.ObservedGeneration, 1)
+				expect.Equal(t, "phase", f.site.Status.Phase, "Running")
 
-				// A second write would start another reconcile, without the backoff.
-				version := f.site.ResourceVersion
-				f.wantError(reconcile(test.set, errors.New("the database is still down")), test.wantError)
-				f.equal(f.site.ResourceVersion, version)
+				// Another failure writes nothing. A write would start a reconcile without backoff.
+				versionBefore := f.site.ResourceVersion
+				err = f.reconcileStatus(c, test.makeInvalid, errors.New("the database is still down"))
+				f.wantError(err, test.wantError)
+				expect.Equal(t, "resourceVersion", f.site.ResourceVersion, versionBefore)
 
-				f.must(reconcile(running, nil))
-				f.equal(f.conditions(), "Ready=True/Reconciled")
-				f.equal(f.site.Status.ObservedGeneration, int64(2))
+				// A valid status makes the Site ready again.
+				f.must(f.reconcileStatus(c, setRunning, nil))
+				f.wantConditions("Ready=True/Reconciled")
+				expect.Equal(t, "final observedGeneration", f.site.Status.ObservedGeneration, 2)
 			})
 		}
 	}
+}
+
+// reconcileStatus runs keep.Status with work that calls change and returns workErr. Afterwards,
+// f.site is what the server has stored.
+func (f *fixture) reconcileStatus(c client.Client, change func(*SiteStatus), workErr error) error {
+	f.reload(f.site)
+	err := f.runStatusWith(c, func(_ context.Context, site *Site) error {
+		change(&site.Status)
+		return workErr
+	})
+	f.reload(f.site)
+	return err
 }

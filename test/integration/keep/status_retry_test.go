@@ -13,132 +13,125 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/util/workqueue"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/manager/config"
 )
 
-// controlWithLongBackoff runs a controller whose backoff outlasts the test, so that only events and timers start its reconciles.
-func (f *fixture) controlWithLongBackoff(priorityQueue bool, work func(context.Context, client.Client, *Site) (ctrl.Result, error)) {
-	mgr := f.newManager(ctrl.Options{})
-	c := mgr.GetClient()
-	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}, builder.IgnoreOwnStatus).WithOptions(controller.Options{
-		RateLimiter:      workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](time.Hour, time.Hour),
-		UsePriorityQueue: &priorityQueue,
-	}).Complete(reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		var site Site
-		if err := c.Get(ctx, req.NamespacedName, &site); err != nil {
-			return ctrl.Result{}, err
-		}
-		return keep.Status(ctx, c, &site, func(ctx context.Context, site *Site) (ctrl.Result, error) { return work(ctx, c, site) })
-	})))
-	f.start(mgr)
-}
+// These tests cover what keep.Status does after its work has failed or panicked.
 
+// A controller normally ignores a RequeueAfter that comes with an error. Inside keep.Status, it
+// holds for every kind of error. If one lost it, the next reconcile would not come for an hour.
 func TestRequeueAfterHoldsAfterAnError(t *testing.T) {
-	failures := []error{
+	const noRetryAfter = 0
+	workErrs := []error{
 		errors.New("failure"),
 		keep.Stalled("ChildFailed", "the Job has failed"),
 		reconcile.TerminalError(errors.New("failure")),
 		apierrors.NewConflict(schema.GroupResource{}, "a", errors.New("outdated")),
-		apierrors.NewGenericServerResponse(http.StatusTooManyRequests, "get", schema.GroupResource{}, "a", "busy", 0, false), // asks for no pause
+		apierrors.NewGenericServerResponse(
+			http.StatusTooManyRequests, "get", schema.GroupResource{}, "a", "busy", noRetryAfter, false),
 		keep.Waiting("Busy", "busy"),
 	}
+
+	// After one reconcile for each error, one has its status rejected, and the last succeeds.
+	rejectedRun := len(workErrs) + 1
+	lastRun := rejectedRun + 1
+	requeueSoon := ctrl.Result{RequeueAfter: 50 * time.Millisecond}
+
 	for _, priorityQueue := range []bool{true, false} {
 		t.Run(fmt.Sprint("priority queue ", priorityQueue), func(t *testing.T) {
 			f := newFixture(t)
+			mgr := f.newManager(ctrl.Options{Controller: config.Controller{UsePriorityQueue: &priorityQueue}})
 			var runs atomic.Int32
-			f.controlWithLongBackoff(priorityQueue, func(_ context.Context, _ client.Client, site *Site) (ctrl.Result, error) {
-				result := ctrl.Result{RequeueAfter: 50 * time.Millisecond}
-				switch run := int(runs.Add(1)) - 1; {
-				case run < len(failures):
-					return result, failures[run]
-				case run == len(failures): // the work succeeds, and the server rejects the status
+
+			f.startWithHourLongBackoff(mgr, func(_ context.Context, site *Site) (ctrl.Result, error) {
+				switch run := int(runs.Add(1)); {
+				case run < rejectedRun:
+					return requeueSoon, workErrs[run-1]
+				case run == rejectedRun:
 					site.Status.Conditions = append(site.Status.Conditions, metav1.Condition{Type: "WithoutStatus"})
-					return result, nil
+					return requeueSoon, nil
+				default:
+					return ctrl.Result{}, nil
 				}
-				return ctrl.Result{}, nil
 			})
-			f.eventually(f.conditions, "Ready=True/Reconciled")
-			f.equal(int(runs.Load()), len(failures)+2)
+
+			f.waitForConditions("Ready=True/Reconciled")
+			expect.Equal(t, "reconciles", int(runs.Load()), lastRun)
 		})
 	}
 }
 
-func TestCorrectedSpecIsCreatedWhenCreateWaitEnds(t *testing.T) {
-	f := newFixture(t)
-	const createWait = 2 * time.Second
-	var refusedAt, createdAt atomic.Pointer[time.Time]
-	f.controlWithLongBackoff(true, func(ctx context.Context, c client.Client, site *Site) (ctrl.Result, error) {
-		record := keep.External[time.Time]{
-			Condition: "RecordCreated", CreateWait: createWait, Find: func() (*time.Time, error) { return createdAt.Load(), nil },
-		}
-		_, err := record.Ensure(ctx, c, site, func() error {
-			if site.Spec.Image == "web:1" {
-				refusedAt.Store(&meta.FindStatusCondition(site.Status.Conditions, "RecordCreated").DeepCopy().LastTransitionTime.Time)
-				return keep.Stalled("NameTaken", "already exists")
-			}
-			createdAt.Store(new(time.Now()))
-			return nil
-		})
-		return ctrl.Result{}, err
-	})
-	f.eventually(f.conditions, "RecordCreated=Unknown/NameTaken "+stalled("NameTaken"))
-	f.patch(f.site, `{"spec":{"image":"web:2"}}`)
-	f.eventually(f.conditions, "RecordCreated=True/Found Ready=True/Reconciled")
-	if pause := createdAt.Load().Sub(*refusedAt.Load()); pause < createWait {
-		t.Errorf("the second creation came after %s", pause)
-	}
-}
-
+// After a panic, keep.Status writes only the conditions, because the rest of the status may be
+// incomplete. It then lets the panic continue.
 func TestPanicMakesTheObjectNotReady(t *testing.T) {
 	f := newFixture(t)
-	panics := func(before func(*Site)) {
-		t.Helper()
-		defer func() { f.equal(recover(), "nil field") }()
-		_ = f.report(func(site *Site) error {
-			before(site)
-			site.Status = SiteStatus{Available: 7} // half done
+	runPanickingWork := func(beforePanic func(*Site)) {
+		defer func() { expect.Equal(t, "recovered panic", recover(), "nil field") }()
+		_ = f.runStatus(func(_ context.Context, site *Site) error {
+			beforePanic(site)
+			site.Status = SiteStatus{Available: 7} // must never be stored
 			panic("nil field")
 		})
 	}
-	panics(func(*Site) {})
-	f.equal(f.conditions(), waiting("Retrying"))
+	noWrite := func(*Site) {}
 
-	f.must(f.report(func(site *Site) error {
+	// A Site that has no status yet gets the conditions.
+	runPanickingWork(noWrite)
+	f.wantConditions(reconciling("Retrying"))
+
+	// The next reconcile succeeds, and stores an address.
+	f.must(f.runStatus(func(_ context.Context, site *Site) error {
 		site.Status.Address = "a.example.com"
 		return nil
 	}))
-	f.equal(f.conditions(), "Ready=True/Reconciled")
-	panics(func(site *Site) { f.patch(site, `{"metadata":{"labels":{"written":"meanwhile"}}}`) })
-	f.equal(f.conditions(), waiting("Retrying"))
-	f.equal(f.site.Status.Address, "a.example.com")
-	f.equal(f.site.Status.Available, int32(0))
+	f.wantConditions("Ready=True/Reconciled")
 
-	written := f.site.DeepCopyObject().(*Site)
-	panics(func(*Site) {})
-	f.wantUnchanged(written)
+	// The stored fields survive a panic, even if the work has written the Site before.
+	runPanickingWork(func(site *Site) { f.patch(site, `{"metadata":{"labels":{"written":"meanwhile"}}}`) })
+	f.wantConditions(reconciling("Retrying"))
+	expect.Equal(t, "status.address", f.site.Status.Address, "a.example.com")
+	expect.Equal(t, "status.available", f.site.Status.Available, 0)
+
+	// A repeated panic writes nothing.
+	before := f.site.DeepCopy()
+	runPanickingWork(noWrite)
+	f.wantUnchanged(before)
 }
 
 func TestControllerSurvivesAPanicInTheWork(t *testing.T) {
 	f := newFixture(t)
-	f.controlWithLongBackoff(true, func(_ context.Context, _ client.Client, site *Site) (ctrl.Result, error) {
+	f.startWithHourLongBackoff(f.newManager(ctrl.Options{}), func(_ context.Context, site *Site) (ctrl.Result, error) {
 		if site.Spec.Image == "web:2" {
 			panic("nil field")
 		}
 		return ctrl.Result{}, nil
 	})
-	f.eventually(f.conditions, "Ready=True/Reconciled")
+	f.waitForConditions("Ready=True/Reconciled")
+
 	f.patch(f.site, `{"spec":{"image":"web:2"}}`)
-	f.eventually(f.conditions, waiting("Retrying"))
+	f.waitForConditions(reconciling("Retrying"))
+
 	f.patch(f.site, `{"spec":{"image":"web:3"}}`)
-	f.eventually(f.conditions, "Ready=True/Reconciled")
+	f.waitForConditions("Ready=True/Reconciled")
+}
+
+// startWithHourLongBackoff starts mgr with a controller that runs work inside keep.Status. Its
+// backoff outlasts the test, so only events and RequeueAfter start its reconciles.
+func (f *fixture) startWithHourLongBackoff(mgr ctrl.Manager, work syncFunc) {
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](time.Hour, time.Hour)
+	f.must(ctrl.NewControllerManagedBy(mgr).
+		For(&Site{}, builder.IgnoreOwnStatus).
+		WithOptions(controller.Options{RateLimiter: backoff}).
+		Complete(statusReconciler(mgr.GetClient(), work)))
+	f.start(mgr)
 }

@@ -11,67 +11,83 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/rest"
 
-	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// In these tests, the work inside keep.Status sends writes of its own.
+
+// A field that the work stores, and then clears in memory, is cleared on the server too.
 func TestSavedStatusFieldIsCleared(t *testing.T) {
-	for name, options := range managers {
+	for name, options := range cacheConfigurations {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			c := f.clientOf(options())
-			for range 2 { // in the second run, the status ends as it began
-				_, err := keep.Status(t.Context(), c, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
-					site.Status.Address = "pending"
-					err := c.Status().Update(ctx, site)
-					site.Status.Address = ""
-					return ctrl.Result{}, err
-				})
-				f.must(err)
-				f.equal(f.conditions(), "Ready=True/Reconciled")
-				f.equal(f.site.Status.Address, "")
+			c := f.cachedClient(options())
+			storeAndClearAddress := func(ctx context.Context, site *Site) error {
+				site.Status.Address = "pending"
+				err := c.Status().Update(ctx, site)
+				site.Status.Address = ""
+				return err
+			}
+
+			// In the second run, the status in memory ends as it began, but still needs a write.
+			for range 2 {
+				f.must(f.runStatusWith(c, storeAndClearAddress))
+
+				f.wantConditions("Ready=True/Reconciled") // reloads f.site
+				expect.Equal(t, "stored status.address", f.site.Status.Address, "")
 			}
 		})
 	}
 }
 
-// The role is that of a new project, which may not patch its own kind.
-func TestDeletedObjectNeedsNoPermissionToPatch(t *testing.T) {
+// It is no error if the object is gone by the time that its status would be written.
+func TestObjectIsGoneBeforeItsStatus(t *testing.T) {
 	f := newFixture(t)
-	group := []string{"example.com"}
-	f.must(live.Create(t.Context(), &rbacv1.Role{ObjectMeta: f.named("operator"), Rules: []rbacv1.PolicyRule{
-		{APIGroups: group, Resources: []string{"sites"}, Verbs: []string{"get", "list", "watch"}},
-		{APIGroups: group, Resources: []string{"sites/status"}, Verbs: []string{"patch"}},
-	}}))
-	f.must(live.Create(t.Context(), &rbacv1.RoleBinding{
-		ObjectMeta: f.named("operator"),
-		RoleRef:    rbacv1.RoleRef{Kind: "Role", Name: "operator"},
-		Subjects:   []rbacv1.Subject{{Kind: "User", Name: f.ns}},
-	}))
-	config := rest.CopyConfig(cfg)
-	config.Impersonate.UserName = f.ns
-	c, err := client.New(config, client.Options{Scheme: scheme})
-	f.must(err)
-	f.untilSuccess(func() error { return c.Get(t.Context(), client.ObjectKeyFromObject(f.site), f.site) })
 
-	_, err = keep.Status(t.Context(), c, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
-		return ctrl.Result{}, live.Delete(ctx, site)
-	})
+	err := f.runStatus(deleteSite)
+
 	f.must(err)
 }
 
+// That also holds with the role of a new project, which may patch the status but not the object.
+func TestDeletedObjectNeedsNoPermissionToPatch(t *testing.T) {
+	f := newFixture(t)
+	groups := []string{"example.com"}
+	limitedClient := f.newClient(f.configWithRole(
+		rbacv1.PolicyRule{APIGroups: groups, Resources: []string{"sites"}, Verbs: []string{"get", "list", "watch"}},
+		rbacv1.PolicyRule{APIGroups: groups, Resources: []string{"sites/status"}, Verbs: []string{"patch"}},
+	))
+	f.waitUntil("the role is in effect", func() error {
+		return limitedClient.Get(t.Context(), client.ObjectKeyFromObject(f.site), f.site)
+	})
+
+	err := f.runStatusWith(limitedClient, deleteSite)
+
+	f.must(err)
+}
+
+// deleteSite deletes the Site as an administrator.
+func deleteSite(ctx context.Context, site *Site) error {
+	return liveClient.Delete(ctx, site)
+}
+
+// Unlike a conflict from a stale read, one between field managers does not go away by itself. So
+// the status must report it.
 func TestConflictOfFieldManagersIsAnError(t *testing.T) {
 	f := newFixture(t)
-	f.must(f.report(func(*Site) error { return nil }))
-	f.must(live.Create(t.Context(), f.configMap("page", "theirs")))
-	const body = `{"apiVersion":"v1","kind":"ConfigMap","data":{"index.html":"ours"}}`
-	err := f.report(func(*Site) error {
+	f.must(f.runStatus(doNothing)) // the Site starts out ready
+	f.create(f.configMap("page", "theirs"))
+	applyWithoutForce := func(context.Context, *Site) error {
+		const body = `{"apiVersion":"v1","kind":"ConfigMap","data":{"index.html":"ours"}}`
 		page := &corev1.ConfigMap{ObjectMeta: f.named("page")}
-		return live.Patch(t.Context(), page, client.RawPatch(types.ApplyPatchType, []byte(body)), client.FieldOwner("operator"))
-	})
+		patch := client.RawPatch(types.ApplyPatchType, []byte(body))
+		return liveClient.Patch(t.Context(), page, patch, client.FieldOwner("operator"))
+	}
+
+	err := f.runStatus(applyWithoutForce)
+
 	f.wantAPIError(err, metav1.StatusReasonConflict)
-	f.equal(f.conditions(), waiting("Retrying"))
+	f.wantConditions(reconciling("Retrying"))
 }

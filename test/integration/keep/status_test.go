@@ -18,134 +18,151 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/config"
 )
 
-// report runs Status with work that needs no context.
-func (f *fixture) report(work func(*Site) error) error {
-	_, err := keep.Status(f.Context(), live, f.site, func(_ context.Context, site *Site) (ctrl.Result, error) { return ctrl.Result{}, work(site) })
-	return err
-}
-
-// control runs a controller without predicates whose reconciles are work.
-func (f *fixture) control(options config.Controller, work func(context.Context, *Site) (ctrl.Result, error)) {
-	mgr := f.newManager(ctrl.Options{Controller: options})
-	c := mgr.GetClient()
-	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		var site Site
-		if err := c.Get(ctx, req.NamespacedName, &site); err != nil {
-			return ctrl.Result{}, err
-		}
-		return keep.Status(ctx, c, &site, work)
-	})))
-	f.start(mgr)
-}
-
+// Each status write starts a reconcile, so a message that differs every time would cause a hot
+// loop. keep.Status slows such writes down, but a postponed message must still be written in the
+// end.
 func TestChangingMessageIsNoLoop(t *testing.T) {
-	for kind, errorOf := range map[string]func(string) error{
-		"waiting":  func(text string) error { return keep.Waiting("Busy", "%s", text) },
+	const immediateWrites = 4 // each further write waits for at least a second
+	const firstPostponedRun = immediateWrites + 1
+	errorKinds := map[string]func(message string) error{
+		"waiting":  func(message string) error { return keep.Waiting("Busy", "%s", message) },
 		"error":    errors.New,
-		"terminal": func(text string) error { return reconcile.TerminalError(errors.New(text)) },
-	} {
-		for _, priority := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s, priority queue %t", kind, priority), func(t *testing.T) {
+		"terminal": func(message string) error { return reconcile.TerminalError(errors.New(message)) },
+	}
+	for kind, newError := range errorKinds {
+		for _, priorityQueue := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, priority queue %t", kind, priorityQueue), func(t *testing.T) {
 				f := newFixture(t)
 				var runs atomic.Int32
-				began := time.Now()
-				f.control(config.Controller{UsePriorityQueue: &priority}, func(context.Context, *Site) (ctrl.Result, error) {
-					n := runs.Add(1)
-					if n <= 5 { // the fifth is the first whose message has to wait
-						return ctrl.Result{}, errorOf(fmt.Sprint("request ", n))
+				failWithNewMessage := func(context.Context, *Site) (ctrl.Result, error) {
+					run := runs.Add(1)
+					if run <= firstPostponedRun {
+						return ctrl.Result{}, newError(fmt.Sprint("request ", run))
 					}
-					return ctrl.Result{}, errorOf(fmt.Sprint("another cause, request ", n))
-				})
-				const cause = "another cause"
-				f.eventually(func() string {
-					if f.conditions() == "outdated" {
-						return "outdated"
-					}
-					if message := f.site.Status.Conditions[0].Message; !strings.HasPrefix(message, cause) {
-						return message
-					}
-					return cause
-				}, cause)
-				// Four writes need no pause, and each further one at least a second. A slow machine only raises the limit.
-				writes := len(f.sent())
-				if elapsed := time.Since(began); writes > 4+int(elapsed/time.Second) {
-					t.Errorf("%d writes in %s", writes, elapsed)
+					return ctrl.Result{}, newError(fmt.Sprint("another cause, request ", run))
+				}
+
+				start := time.Now()
+				f.startStatusController(config.Controller{UsePriorityQueue: &priorityQueue}, failWithNewMessage)
+				f.waitForMessagePrefix("another cause")
+
+				// A slow machine only raises the limit.
+				writes := len(f.managerWrites())
+				elapsed := time.Since(start)
+				if limit := immediateWrites + int(elapsed/time.Second); writes > limit {
+					t.Errorf("got %d writes in %s, want at most %d", writes, elapsed, limit)
 				}
 			})
 		}
 	}
 }
 
+// The status is written even if the reconcile's context has expired.
 func TestStatusAfterTimeout(t *testing.T) {
 	f := newFixture(t)
-	f.control(config.Controller{ReconciliationTimeout: 200 * time.Millisecond}, func(ctx context.Context, _ *Site) (ctrl.Result, error) {
+	blockUntilTimeout := func(ctx context.Context, _ *Site) (ctrl.Result, error) {
 		<-ctx.Done()
 		return ctrl.Result{}, ctx.Err()
-	})
-	f.eventually(f.conditions, waiting("Retrying"))
-	f.equal(f.site.Status.Conditions[0].Message, "context deadline exceeded")
+	}
+
+	f.startStatusController(config.Controller{ReconciliationTimeout: 200 * time.Millisecond}, blockUntilTimeout)
+
+	f.waitForConditions(reconciling("Retrying"))
+	expect.Equal(t, "message", f.readyCondition().Message, "context deadline exceeded")
 }
 
 func TestConditionsOfOthersStay(t *testing.T) {
 	f := newFixture(t)
-	err := f.report(func(site *Site) error {
-		theirs := site.DeepCopyObject().(*Site)
-		meta.SetStatusCondition(&theirs.Status.Conditions, metav1.Condition{Type: "Audited", Status: metav1.ConditionTrue, Reason: "Fine"})
-		return live.Status().Update(t.Context(), theirs)
+
+	// Another controller adds a condition during the reconcile, so the status write conflicts.
+	err := f.runStatus(func(_ context.Context, site *Site) error {
+		theirCopy := site.DeepCopy()
+		audited := metav1.Condition{Type: "Audited", Status: metav1.ConditionTrue, Reason: "Fine"}
+		meta.SetStatusCondition(&theirCopy.Status.Conditions, audited)
+		return liveClient.Status().Update(t.Context(), theirCopy)
 	})
 	f.wantAPIError(err, metav1.StatusReasonConflict)
-	f.exists(f.site)
-	f.must(f.report(func(*Site) error { return nil }))
-	f.equal(f.conditions(), "Audited=True/Fine Ready=True/Reconciled")
+
+	// The retry keeps that condition.
+	f.reload(f.site)
+	f.must(f.runStatus(doNothing))
+	f.wantConditions("Audited=True/Fine", "Ready=True/Reconciled")
 }
 
+// The writes must also include the field "available", which stays zero but which the CRD requires.
 func TestStatusFieldsAreSetAndRemoved(t *testing.T) {
 	f := newFixture(t)
-	for _, address := range []string{"a.example.com", ""} { // the required field "available" stays zero
-		f.must(f.report(func(site *Site) error {
+	for _, address := range []string{"a.example.com", ""} {
+		f.must(f.runStatus(func(_ context.Context, site *Site) error {
 			site.Status.Address = address
 			return nil
 		}))
-		f.equal(f.conditions(), "Ready=True/Reconciled")
-		f.equal(f.site.Status.Address, address)
+
+		f.wantConditions("Ready=True/Reconciled") // reloads f.site
+		expect.Equal(t, "stored status.address", f.site.Status.Address, address)
 	}
 }
 
+// One invalid reason or message would make the server reject the whole status, so keep.Status
+// corrects them. A reason must be one word of up to 1024 characters. A message may have 32768.
 func TestInvalidConditionsAreRepaired(t *testing.T) {
 	f := newFixture(t)
-	for _, reason := range []string{"", "two words", strings.Repeat("A", 2000)} {
-		work := func(site *Site) error {
-			meta.SetStatusCondition(&site.Status.Conditions, metav1.Condition{Type: "Own", Status: metav1.ConditionTrue, Reason: reason})
-			return keep.Waiting(reason, "%s", "\xff"+strings.Repeat("ä", 40000))
+	invalidReasons := []string{"", "two words", strings.Repeat("A", 2000)}
+	invalidMessage := "\xff" + strings.Repeat("ä", 40000) // not UTF-8, and too long
+
+	for _, reason := range invalidReasons {
+		work := func(_ context.Context, site *Site) error {
+			own := metav1.Condition{Type: "Own", Status: metav1.ConditionTrue, Reason: reason}
+			meta.SetStatusCondition(&site.Status.Conditions, own)
+			return keep.Waiting(reason, "%s", invalidMessage)
 		}
-		f.must(f.report(work))
-		f.equal(f.conditions(), "Own=True/InvalidReason "+waiting("InvalidReason"))
-		written := f.site.DeepCopyObject().(*Site)
-		f.must(f.report(work))
-		f.wantUnchanged(written)
+
+		f.must(f.runStatus(work))
+		f.wantConditions("Own=True/InvalidReason", reconciling("InvalidReason"))
+
+		// The correction is stable, so the same work changes nothing.
+		before := f.site.DeepCopy()
+		f.must(f.runStatus(work))
+		f.wantUnchanged(before)
 	}
 }
 
-func TestObjectIsGoneBeforeItsStatus(t *testing.T) {
-	f := newFixture(t)
-	f.must(f.report(func(site *Site) error { return live.Delete(t.Context(), site) }))
-}
-
+// Removing the last finalizer removes the object, so no write to sites/a/status may follow.
 func TestLastFinalizerNeedsNoStatus(t *testing.T) {
 	f := newFixture(t)
-	stop := f.operate(ctrl.Options{}, noCleanUp)
-	f.eventually(f.conditions, waiting("ChildNotReady"))
-	f.must(live.Delete(t.Context(), f.site))
-	f.eventually(func() string {
-		if f.exists(f.site) {
-			return fmt.Sprint("a Site with the finalizers ", f.site.Finalizers)
-		}
-		return "no Site"
-	}, "no Site")
+	stop := f.startOperator(ctrl.Options{}, noCleanUp)
+	f.waitForConditions(reconciling("ChildNotReady"))
+
+	f.delete(f.site)
+	f.waitUntilTrue("the Site is gone", func() bool { return !f.exists(f.site) })
 	stop()
-	writes := f.sent()
-	f.equal(writes[len(writes)-1], "PATCH sites/a")
+
+	writes := f.managerWrites()
+	expect.Equal(t, "last write", writes[len(writes)-1], "PATCH sites/a")
+}
+
+// startStatusController starts a controller that runs work inside keep.Status. It has no
+// predicates, so its own status writes start reconciles too.
+func (f *fixture) startStatusController(options config.Controller, work syncFunc) {
+	mgr := f.newManager(ctrl.Options{Controller: options})
+	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(statusReconciler(mgr.GetClient(), work)))
+	f.start(mgr)
+}
+
+// waitForMessagePrefix waits until the message of the Site's Ready condition starts with prefix.
+func (f *fixture) waitForMessagePrefix(prefix string) {
+	f.Helper()
+	f.waitUntil("the message has changed", func() error {
+		if _, err := f.currentConditions(); err != nil {
+			return err
+		}
+		if got := f.readyCondition().Message; !strings.HasPrefix(got, prefix) {
+			return fmt.Errorf("got the message %q, want the prefix %q", got, prefix)
+		}
+		return nil
+	})
 }

@@ -13,92 +13,99 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/extension"
-	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// inspector is a wrapper that notes what passes through it.
-type inspector struct {
+// Apply has two optimizations for an unchanged child: its patch is not encoded, and the list for
+// pruning omits it. A user's client wrapper may defeat either one, but the result must be the same,
+// and the wrapper must be able to read the patch.
+func TestWrappersReadPatchesAndPrune(t *testing.T) {
+	tests := map[string]struct {
+		wrapper spyClient
+		want    spyObservations
+	}{
+		"it passes everything on": {
+			want: spyObservations{patchedText: "hello", patchEncodings: 0, listedObjects: 1},
+		},
+		"it wraps the patch": {
+			wrapper: spyClient{hideTreePatch: true},
+			want:    spyObservations{patchedText: "hello", patchEncodings: 1, listedObjects: 1},
+		},
+		"it limits lists": {
+			wrapper: spyClient{extraListOptions: []client.ListOption{client.Limit(10)}},
+			want:    spyObservations{patchedText: "hello", patchEncodings: 0, listedObjects: 2},
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			ctx := withAllKindsWatched(t.Context())
+			set := childSet(&corev1.ConfigMapList{})
+
+			// The optimizations must also pass through a wrapper from package client.
+			spy := &test.wrapper
+			spy.Client = client.WithFieldValidation(f.cachedClient(ctrl.Options{}), "Strict")
+			kept, dropped := f.configMap("home", "hello"), f.configMap("old", "bye")
+			f.must(set.Apply(ctx, spy, f.site, kept, dropped))
+			spy.observed = spyObservations{}
+
+			f.must(set.Apply(ctx, spy, f.site, f.configMap("home", "hello")))
+
+			expect.Equal(t, "observations", spy.observed, test.want)
+			f.wantUnchanged(kept)
+			f.wantGone(dropped)
+		})
+	}
+}
+
+// spyClient is a client wrapper that records what passes through it.
+type spyClient struct {
 	client.Client
-	listOptions []client.ListOption // it adds these to each List
-	hidesPatch  bool                // it wraps each patch in a type of its own
-	seen        inspected
+	extraListOptions []client.ListOption // added to each List
+	hideTreePatch    bool                // pass on patches with only the methods of client.Patch
+	observed         spyObservations
 }
 
-type inspected struct {
-	Text    string // in the data of the last patch
-	Encoded int    // how often the client has asked for the data of a patch
-	Listed  int    // objects
+type spyObservations struct {
+	patchedText    string // the ConfigMap's text in the last patch
+	patchEncodings int    // how often the wrapped client has encoded a patch
+	listedObjects  int    // the total of all lists
 }
 
-// countedPatch counts the calls of Data.
-type countedPatch struct {
-	client.Patch
-	extension.TreePatch
-	calls *int
-}
-
-func (p countedPatch) Data(obj client.Object) ([]byte, error) {
-	*p.calls++
-	return p.Patch.Data(obj)
-}
-
-func (i *inspector) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+func (s *spyClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	data, err := patch.Data(obj)
 	if err != nil {
 		return err
 	}
-	var page corev1.ConfigMap
-	if err := json.Unmarshal(data, &page); err != nil {
+	var configMap corev1.ConfigMap
+	if err := json.Unmarshal(data, &configMap); err != nil {
 		return err
 	}
-	i.seen.Text = page.Data["index.html"]
-	patch = countedPatch{patch, patch.(extension.TreePatch), &i.seen.Encoded}
-	if i.hidesPatch {
+	s.observed.patchedText = configMap.Data["index.html"]
+
+	patch = countingPatch{Patch: patch, TreePatch: patch.(extension.TreePatch), encodings: &s.observed.patchEncodings}
+	if s.hideTreePatch {
 		patch = struct{ client.Patch }{patch}
 	}
-	return i.Client.Patch(ctx, obj, patch, opts...)
+	return s.Client.Patch(ctx, obj, patch, opts...)
 }
 
-func (i *inspector) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	err := i.Client.List(ctx, list, append(opts, i.listOptions...)...)
-	i.seen.Listed += meta.LenList(list)
+func (s *spyClient) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	err := s.Client.List(ctx, list, append(opts, s.extraListOptions...)...)
+	s.observed.listedObjects += meta.LenList(list)
 	return err
 }
 
-// Of two children, one stays as it is, and the other is pruned. The first need not be encoded or listed.
-func TestWrappersReadPatchesAndPrune(t *testing.T) {
-	for name, test := range map[string]struct {
-		wrapper inspector
-		want    inspected
-	}{
-		"it passes everything on": {want: inspected{Text: "hello", Encoded: 0, Listed: 1}},
-		"it wraps the patch": {
-			wrapper: inspector{hidesPatch: true},
-			want:    inspected{Text: "hello", Encoded: 1, Listed: 1},
-		},
-		"it limits lists": {
-			wrapper: inspector{listOptions: []client.ListOption{client.Limit(10)}},
-			want:    inspected{Text: "hello", Encoded: 0, Listed: 2},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			c, set, ctx := &test.wrapper, setOf(&corev1.ConfigMapList{}), reads.WithWatcher(t.Context(), allKinds{})
-			c.Client = client.WithFieldValidation(f.clientOf(ctrl.Options{}), "Strict")
-			home, old := f.configMap("home", "hello"), f.configMap("old", "bye")
-			f.must(set.Apply(ctx, c, f.site, home, old))
-			c.seen = inspected{}
+// countingPatch counts the calls of Data. It still implements TreePatch, through which a client can
+// inspect a patch without encoding it.
+type countingPatch struct {
+	client.Patch
+	extension.TreePatch
+	encodings *int
+}
 
-			f.must(set.Apply(ctx, c, f.site, f.configMap("home", "hello")))
-
-			if c.seen != test.want {
-				t.Errorf("the wrapper has seen %+v, want %+v", c.seen, test.want)
-			}
-			f.wantUnchanged(home)
-			if f.exists(old) {
-				t.Error("the child old exists, want it pruned")
-			}
-		})
-	}
+func (p countingPatch) Data(obj client.Object) ([]byte, error) {
+	*p.encodings++
+	return p.Patch.Data(obj)
 }
