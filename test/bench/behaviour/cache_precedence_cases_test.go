@@ -14,43 +14,98 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// cachePrecedenceCases set the same option in ByObject and in DefaultNamespaces. The ConfigMaps that they list are named for the
-// option that selects them.
+// Each case runs on controller-runtime (upstream) and on Wherry. o.expect takes a label, the
+// observed value and the expected one. Errors are compared by kind, and nil is "ok".
+
+// precedenceTest sets conflicting options for a kind (ByObject) and for a namespace
+// (DefaultNamespaces), and lists two ConfigMaps named "kind" and "namespace". Each selector matches
+// the one that is named after it, and each transform writes its name, so the result shows which
+// won.
+type precedenceTest struct {
+	forKind             cache.ByObject
+	forNamespace        cache.Config
+	kindListsNamespace  bool // ByObject.Namespaces has an empty entry for the namespace
+	wantItems, wantData any
+}
+
 func cachePrecedenceCases() []testCase {
-	const why = "if ByObject and DefaultNamespaces both set a selector or a transform for a kind in a namespace, that of ByObject applies"
-	label := func(name string) labels.Selector { return labels.SelectorFromSet(labels.Set{"for": name}) }
-	field := func(name string) fields.Selector { return fields.OneTermEqualSelector("metadata.name", name) }
-	transform := func(name string) toolscache.TransformFunc {
-		return func(obj any) (any, error) {
-			obj.(*corev1.ConfigMap).Data["key"] = name
-			return obj, nil
-		}
+	const why = "if ByObject and DefaultNamespaces both set a selector or a transform " +
+		"for a kind in a namespace, that of ByObject applies"
+	const originalData = "map[key:value]"
+	return inArea("cache", []testCase{
+		{
+			name: "ByObject and DefaultNamespaces both have a label selector",
+			why:  why,
+			run: precedenceTest{
+				forKind:      cache.ByObject{Label: selectByLabel("kind")},
+				forNamespace: cache.Config{LabelSelector: selectByLabel("namespace")},
+				wantItems:    perLibrary{upstream: "[namespace]", wherry: "[kind]"},
+				wantData:     originalData,
+			}.run,
+		}, {
+			name: "ByObject and DefaultNamespaces both have a field selector",
+			why:  why,
+			run: precedenceTest{
+				forKind:      cache.ByObject{Field: selectByName("kind")},
+				forNamespace: cache.Config{FieldSelector: selectByName("namespace")},
+				wantItems:    perLibrary{upstream: "[namespace]", wherry: "[kind]"},
+				wantData:     originalData,
+			}.run,
+		}, {
+			name: "ByObject and DefaultNamespaces both have a transform",
+			why:  why,
+			run: precedenceTest{
+				forKind:      cache.ByObject{Transform: setDataTo("kind")},
+				forNamespace: cache.Config{Transform: setDataTo("namespace")},
+				wantItems:    "[kind namespace]",
+				wantData:     perLibrary{upstream: "map[key:namespace]", wherry: "map[key:kind]"},
+			}.run,
+		}, {
+			name: "ByObject and DefaultNamespaces both have a selector and the namespace",
+			run: precedenceTest{
+				forKind:            cache.ByObject{Label: selectByLabel("kind")},
+				forNamespace:       cache.Config{LabelSelector: selectByLabel("namespace")},
+				kindListsNamespace: true,
+				wantItems:          "[kind]",
+				wantData:           originalData,
+			}.run,
+		},
+	})
+}
+
+func (test precedenceTest) run(t *testing.T, o *outcome) {
+	ns := namespace(t)
+	for _, name := range []string{"kind", "namespace"} {
+		configMap(t, ns, name, map[string]string{"for": name})
 	}
-	both := func(name, why string, by cache.ByObject, config cache.Config, namesNamespace bool) testCase {
-		return testCase{"cache", "ByObject and DefaultNamespaces both have " + name, why, func(t *testing.T, o *outcome) {
-			ns := namespace(t)
-			for _, name := range []string{"kind", "namespace"} {
-				configMap(t, ns, name, map[string]string{"for": name})
-			}
-			if namesNamespace {
-				by.Namespaces = map[string]cache.Config{ns: {}}
-			}
-			c := running(t, server, cache.Options{
-				DefaultNamespaces: map[string]cache.Config{ns: config},
-				ByObject:          map[client.Object]cache.ByObject{&corev1.ConfigMap{}: by},
-			})
-			var list corev1.ConfigMapList
-			must(t, c.List(soon(t, timeout), &list))
-			o.note("items", named(list.Items))
-			for _, item := range list.Items {
-				o.note("data", item.Data)
-			}
-		}}
+	if test.kindListsNamespace {
+		test.forKind.Namespaces = map[string]cache.Config{ns: {}}
 	}
-	return []testCase{
-		both("a label selector", why, cache.ByObject{Label: label("kind")}, cache.Config{LabelSelector: label("namespace")}, false),
-		both("a field selector", why, cache.ByObject{Field: field("kind")}, cache.Config{FieldSelector: field("namespace")}, false),
-		both("a transform", why, cache.ByObject{Transform: transform("kind")}, cache.Config{Transform: transform("namespace")}, false),
-		both("a selector and the namespace", "", cache.ByObject{Label: label("kind")}, cache.Config{LabelSelector: label("namespace")}, true),
+	c := running(t, server, cache.Options{
+		DefaultNamespaces: map[string]cache.Config{ns: test.forNamespace},
+		ByObject:          map[client.Object]cache.ByObject{&corev1.ConfigMap{}: test.forKind},
+	})
+
+	var list corev1.ConfigMapList
+	must(t, c.List(contextWithTimeout(t), &list))
+
+	o.expect(t, "items", named(list.Items), test.wantItems)
+	for _, item := range list.Items {
+		o.expect(t, "data", item.Data, test.wantData)
+	}
+}
+
+func selectByLabel(name string) labels.Selector {
+	return labels.SelectorFromSet(labels.Set{"for": name})
+}
+
+func selectByName(name string) fields.Selector {
+	return fields.OneTermEqualSelector("metadata.name", name)
+}
+
+func setDataTo(value string) toolscache.TransformFunc {
+	return func(obj any) (any, error) {
+		obj.(*corev1.ConfigMap).Data["key"] = value
+		return obj, nil
 	}
 }

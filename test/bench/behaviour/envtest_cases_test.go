@@ -4,6 +4,7 @@
 package behaviour
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,77 +18,120 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 )
 
-// envtestOnlySuiteServer makes the server of this suite the existing cluster, and every other server fail to start.
-func envtestOnlySuiteServer(t *testing.T) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "kubeconfig")
-	must(t, clientcmd.WriteToFile(clientcmdapi.Config{
-		Clusters:       map[string]*clientcmdapi.Cluster{"a": {Server: server.Host, CertificateAuthorityData: server.CAData}},
-		AuthInfos:      map[string]*clientcmdapi.AuthInfo{"a": {ClientCertificateData: server.CertData, ClientKeyData: server.KeyData, Token: server.BearerToken}},
-		Contexts:       map[string]*clientcmdapi.Context{"a": {Cluster: "a", AuthInfo: "a"}},
-		CurrentContext: "a",
-	}, file))
-	noProgram := written(t, dir, "empty", "")
-	for name, value := range map[string]string{
-		"KUBECONFIG": file, "TMPDIR": dir, "WHERRY_APISERVER": "", "TEST_ASSET_ETCD": noProgram, "TEST_ASSET_KUBE_APISERVER": noProgram,
-	} {
-		t.Setenv(name, value)
-	}
-}
-
-// envtestInstall installs a CRD as Environment.Start does, with webhooks that are prepared.
-func envtestInstall(t *testing.T, o *outcome, s *runtime.Scheme, definition *unstructured.Unstructured) {
-	data, err := definition.MarshalJSON()
-	must(t, err)
-	opts := envtest.CRDInstallOptions{Scheme: s, Paths: []string{written(t, t.TempDir(), "a.json", string(data))}, MaxTime: timeout}
-	must(t, opts.WebhookOptions.PrepWithoutInstalling())
-	defer func() { must(t, opts.WebhookOptions.Cleanup()) }()
-	installed, err := envtest.InstallCRDs(rest.CopyConfig(server), opts)
-	o.note("install", err)
-	for _, d := range installed {
-		o.note("has a conversion webhook", d.Spec.Conversion != nil && d.Spec.Conversion.Strategy == "Webhook")
-	}
-}
+// Each case runs on controller-runtime (upstream) and on Wherry. o.expect takes a label, the
+// observed value and the expected one. Errors are compared by kind, and nil is "ok".
 
 func envtestCases() []testCase {
 	return []testCase{
-		{processArea, "envtest: the values of USE_EXISTING_CLUSTER", "", func(t *testing.T, o *outcome) {
-			envtestOnlySuiteServer(t)
-			for _, value := range []string{"1", "t", "yes", "false", "true", "tRUE"} {
-				t.Setenv("USE_EXISTING_CLUSTER", value)
-				env := &envtest.Environment{}
-				switch _, err := env.Start(); {
-				case err == nil:
-					o.note(value, "uses the existing cluster")
-					must(t, env.Stop())
-				case strings.Contains(err.Error(), "unable to start control plane itself"):
-					o.note(value, "starts a server")
-				default:
-					o.note(value, err)
-				}
-			}
-		}},
-		{"envtest", "a CRD that is registered as Unstructured", "", func(t *testing.T, o *outcome) {
-			s := runtime.NewScheme()
-			s.AddKnownTypeWithName(widgetKind.GroupVersion().WithKind("Untyped"), &unstructured.Unstructured{})
-			envtestInstall(t, o, s, crd("untypeds", "Untyped", "Namespaced"))
-		}},
-		{"envtest", "a CRD with the strategy Webhook and no webhook", "", func(t *testing.T, o *outcome) {
-			definition := crd("unhookeds", "Unhooked", "Namespaced")
-			must(t, unstructured.SetNestedField(definition.Object, "Webhook", "spec", "conversion", "strategy"))
-			envtestInstall(t, o, runtime.NewScheme(), definition)
-		}},
-		{"envtest", "a LocalServingCertDir that is absent or has a key", "", func(t *testing.T, o *outcome) {
-			key := written(t, t.TempDir(), "tls.key", "mine")
-			for _, dir := range []string{filepath.Join(t.TempDir(), "absent"), filepath.Dir(key)} {
-				opts := envtest.WebhookInstallOptions{LocalServingCertDir: dir}
-				o.note("prepare", opts.PrepWithoutInstalling())
-				_, err := os.Stat(filepath.Join(opts.LocalServingCertDir, "tls.crt"))
-				o.note("certificate", err)
-				o.note("clean up", opts.Cleanup())
-			}
-			content, err := os.ReadFile(key)
-			o.note("the key is kept", err == nil && string(content) == "mine")
-		}},
+		{area: processArea, name: "envtest: the values of USE_EXISTING_CLUSTER", run: useExistingClusterValues},
+		{area: "envtest", name: "a CRD that is registered as Unstructured", run: installUnstructuredCRD},
+		{area: "envtest", name: "a CRD with the strategy Webhook and no webhook", run: installUnconvertibleCRD},
+		{area: "envtest", name: "a LocalServingCertDir that is absent or has a key", run: presetCertDir},
 	}
+}
+
+// useExistingClusterValues checks that only "true", in any letter case, points tests at a real
+// cluster.
+func useExistingClusterValues(t *testing.T, o *outcome) {
+	allowOnlySuiteServer(t)
+
+	const startsServer, usesExisting = "starts a server", "uses the existing cluster"
+	for _, test := range []struct{ value, want string }{
+		{value: "1", want: startsServer},
+		{value: "t", want: startsServer},
+		{value: "yes", want: startsServer},
+		{value: "false", want: startsServer},
+		{value: "true", want: usesExisting},
+		{value: "tRUE", want: usesExisting},
+	} {
+		t.Setenv("USE_EXISTING_CLUSTER", test.value)
+		env := &envtest.Environment{}
+
+		_, err := env.Start()
+
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = usesExisting
+			must(t, env.Stop())
+		} else if strings.Contains(err.Error(), "unable to start control plane itself") {
+			got = startsServer
+		}
+		o.expect(t, test.value, got, test.want)
+	}
+}
+
+// allowOnlySuiteServer makes the server of this suite the existing cluster, and makes every other
+// server fail to start.
+func allowOnlySuiteServer(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "kubeconfig")
+	must(t, clientcmd.WriteToFile(clientcmdapi.Config{
+		Clusters: map[string]*clientcmdapi.Cluster{"a": {Server: server.Host, CertificateAuthorityData: server.CAData}},
+		AuthInfos: map[string]*clientcmdapi.AuthInfo{
+			"a": {ClientCertificateData: server.CertData, ClientKeyData: server.KeyData, Token: server.BearerToken},
+		},
+		Contexts:       map[string]*clientcmdapi.Context{"a": {Cluster: "a", AuthInfo: "a"}},
+		CurrentContext: "a",
+	}, path))
+	t.Setenv("KUBECONFIG", path)
+
+	notExecutable := writeFile(t, dir, "empty", "")
+	t.Setenv("TMPDIR", dir)
+	t.Setenv("WHERRY_APISERVER", "")
+	t.Setenv("TEST_ASSET_ETCD", notExecutable)
+	t.Setenv("TEST_ASSET_KUBE_APISERVER", notExecutable)
+}
+
+// installUnstructuredCRD checks that a kind without a Go type of its own counts as not convertible.
+func installUnstructuredCRD(t *testing.T, o *outcome) {
+	s := runtime.NewScheme()
+	s.AddKnownTypeWithName(widgetKind.GroupVersion().WithKind("Untyped"), &unstructured.Unstructured{})
+
+	expectInstalledWithoutConversion(t, o, s, crd("untypeds", "Untyped", "Namespaced"))
+}
+
+// installUnconvertibleCRD checks that the strategy is dropped if the scheme cannot convert the
+// kind.
+func installUnconvertibleCRD(t *testing.T, o *outcome) {
+	definition := crd("unhookeds", "Unhooked", "Namespaced")
+	must(t, unstructured.SetNestedField(definition.Object, "Webhook", "spec", "conversion", "strategy"))
+
+	expectInstalledWithoutConversion(t, o, runtime.NewScheme(), definition)
+}
+
+// expectInstalledWithoutConversion installs a CRD as Environment.Start does, with prepared webhook
+// options.
+func expectInstalledWithoutConversion(t *testing.T, o *outcome, s *runtime.Scheme, definition *unstructured.Unstructured) {
+	path := writeFile(t, t.TempDir(), "a.json", toJSON(t, definition))
+	opts := envtest.CRDInstallOptions{Scheme: s, Paths: []string{path}, MaxTime: timeout}
+	must(t, opts.WebhookOptions.PrepWithoutInstalling())
+	defer func() { must(t, opts.WebhookOptions.Cleanup()) }()
+
+	installed, err := envtest.InstallCRDs(rest.CopyConfig(server), opts)
+
+	o.expect(t, "install", err, "ok")
+	for _, got := range installed {
+		hasWebhook := got.Spec.Conversion != nil && got.Spec.Conversion.Strategy == "Webhook"
+		o.expect(t, "has a conversion webhook", hasWebhook, false)
+	}
+}
+
+// presetCertDir checks that envtest provides a certificate whatever LocalServingCertDir was, and
+// neither overwrites nor deletes a user's key.
+func presetCertDir(t *testing.T, o *outcome) {
+	absentDir := filepath.Join(t.TempDir(), "absent")
+	dirWithKey := t.TempDir()
+	keyPath := writeFile(t, dirWithKey, "tls.key", "mine")
+
+	for _, dir := range []string{absentDir, dirWithKey} {
+		opts := envtest.WebhookInstallOptions{LocalServingCertDir: dir}
+		o.expect(t, "prepare", opts.PrepWithoutInstalling(), "ok")
+		_, err := os.Stat(filepath.Join(opts.LocalServingCertDir, "tls.crt"))
+		o.expect(t, "certificate", err, "ok")
+		o.expect(t, "clean up", opts.Cleanup(), "ok")
+	}
+
+	key, err := os.ReadFile(keyPath)
+	must(t, err)
+	o.expect(t, "the key is kept", string(key) == "mine", true)
 }

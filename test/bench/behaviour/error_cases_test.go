@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/cluster"
@@ -33,233 +31,382 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// errorCases have the texts and types of errors that public programs match.
+// errorCases cover the texts and types of errors that public programs are known to match.
 func errorCases() []testCase {
-	return slices.Concat(setupErrorCases(), controllerErrorCases(), clientErrorCases(), cacheErrorCases(), helperErrorCases())
-}
-
-// exactly returns a case for an error whose whole text is compared.
-func exactly(name string, fail func(t *testing.T) error) testCase {
-	return testCase{"error", name, "", func(t *testing.T, o *outcome) { o.note("text", fmt.Sprint(fail(t))) }}
-}
-
-// matching returns a case for an error whose text must match a regular expression.
-func matching(name, pattern string, fail func(t *testing.T) error) testCase {
-	return testCase{"error", name, "", func(t *testing.T, o *outcome) { o.note("text", part(t, pattern, fail(t))) }}
-}
-
-// part returns the part of an error's text that matches pattern, which it must.
-func part(t *testing.T, pattern string, err error) string {
-	t.Helper()
-	found := regexp.MustCompile(pattern).FindString(fmt.Sprint(err))
-	if found == "" {
-		t.Errorf("the error does not match %q: %v", pattern, err)
+	cases := []testCase{
+		{name: "a kind that is not served", run: unservedKindInClient},
+		{name: "a kind that is not served, in the cache", run: unservedKindInCache},
 	}
-	return found
+	for _, test := range slices.Concat(managerErrors, builderErrors, controllerErrors, clientErrors, cacheErrors, helperErrors) {
+		cases = append(cases, testCase{name: test.name, run: test.run})
+	}
+	return inArea("error", cases)
 }
 
-func errorOf[T any](_ T, err error) error { return err }
+// errorTest is a call that must fail with a certain text. Exactly one of the want fields is set.
+type errorTest struct {
+	name       string
+	call       func(t *testing.T) error
+	want       any    // the whole text, or a containing
+	wantPrefix string // the libraries may continue differently
+	wantPart   string // the libraries may add different context
+}
 
-func setupErrorCases() []testCase {
-	return []testCase{
-		exactly("a manager without a config", func(*testing.T) error { return errorOf(ctrl.NewManager(nil, ctrl.Options{})) }),
-		exactly("a cluster without a config", func(*testing.T) error { return errorOf(cluster.New(nil)) }),
-		exactly("a client without a config", func(*testing.T) error { return errorOf(client.New(nil, client.Options{})) }),
-		exactly("a builder without a manager", func(*testing.T) error {
-			return ctrl.NewControllerManagedBy(nil).For(&corev1.Pod{}).Complete(nothing)
-		}),
-		exactly("a builder without a reconciler", func(t *testing.T) error {
-			return ctrl.NewControllerManagedBy(idleManager(t)).For(&corev1.Pod{}).Complete(nil)
-		}),
-		exactly("a builder with a type that is not in the scheme", func(t *testing.T) error {
-			return ctrl.NewControllerManagedBy(idleManager(t)).For(&foreign{}).Complete(nothing)
-		}),
-		exactly("a controller without a name", func(t *testing.T) error {
-			return errorOf(controller.New("", idleManager(t), controller.Options{Reconciler: nothing}))
-		}),
-		exactly("a controller without a reconciler", func(t *testing.T) error {
-			return errorOf(controller.New(uniqueName(t), idleManager(t), controller.Options{}))
-		}),
-		matching("a manager that is started twice", "^manager already started", func(t *testing.T) error {
+func (test errorTest) run(t *testing.T, o *outcome) {
+	err := test.call(t)
+	switch {
+	case test.wantPrefix != "":
+		o.expectErrorPrefix(t, "text", err, test.wantPrefix)
+	case test.wantPart != "":
+		o.expectErrorContains(t, "text", err, test.wantPart)
+	default:
+		o.expect(t, "text", fmt.Sprint(err), test.want)
+	}
+}
+
+// notInScheme is the error for the type foreign, which no scheme knows.
+var notInScheme = containing{"no kind is registered for the type behaviour.foreign in scheme"}
+
+var managerErrors = []errorTest{
+	{
+		name: "a manager without a config",
+		call: func(*testing.T) error { return errorOf(ctrl.NewManager(nil, ctrl.Options{})) },
+		want: "must specify Config",
+	}, {
+		name: "a cluster without a config",
+		call: func(*testing.T) error { return errorOf(cluster.New(nil)) },
+		want: "must specify Config",
+	}, {
+		name: "a manager that is started twice",
+		call: func(t *testing.T) error {
 			mgr := idleManager(t)
 			start(t, mgr)
 			startedSoon(t, mgr.Elected())
 			return mgr.Start(t.Context())
-		}),
-		matching("a runnable that does not stop", "^failed waiting for all runnables to end within grace period of 1ms", func(t *testing.T) error {
-			mgr, err := ctrl.NewManager(server, ctrl.Options{Metrics: metricsserver.Options{BindAddress: "0"}, GracefulShutdownTimeout: new(time.Millisecond)})
-			must(t, err)
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			must(t, mgr.Add(manager.RunnableFunc(func(context.Context) error {
-				<-mgr.Elected()
-				cancel()
-				<-t.Context().Done()
-				return nil
-			})))
-			return mgr.Start(ctx)
-		}),
-		exactly("a lost lease", loseLease),
-	}
+		},
+		wantPrefix: "manager already started",
+	}, {
+		name:       "a runnable that does not stop",
+		call:       stopWithStuckRunnable,
+		wantPrefix: "failed waiting for all runnables to end within grace period of 1ms",
+	},
+	{name: "a lost lease", call: loseLease, want: "leader election lost"},
 }
 
-func controllerErrorCases() []testCase {
-	built := func(name, text string, define func(*builder.Builder) *builder.Builder) testCase {
-		return matching("a builder with "+name, regexp.QuoteMeta(text), func(t *testing.T) error {
-			return define(ctrl.NewControllerManagedBy(idleManager(t)).Named(uniqueName(t))).Complete(nothing)
-		})
-	}
-	pod, itself, brief := &corev1.Pod{}, &handler.EnqueueRequestForObject{}, controller.Options{CacheSyncTimeout: 2 * time.Second}
-	return []testCase{
-		built("two kinds", "For(...) should only be called once", func(b *builder.Builder) *builder.Builder { return b.For(pod).For(pod) }),
-		built("Owns alone", "Owns() can only be used together with For()", func(b *builder.Builder) *builder.Builder { return b.Owns(pod) }),
-		built("no watch", "there are no watches configured", func(b *builder.Builder) *builder.Builder { return b }),
-		built("no name", "one of For() or Named() must be called", func(b *builder.Builder) *builder.Builder { return b.Named("").Watches(pod, itself) }),
-		exactly("a controller without a name and a reconciler", func(*testing.T) error { return errorOf(controller.NewUnmanaged("", controller.Options{})) }),
-		matching("a cache that does not sync", `failed to wait for late caches to sync kind source: \*v1.Pod: timed out waiting for cache to be synced`, func(t *testing.T) error {
-			return sourceStart(soon(t, timeout), t, "late", brief, source.Kind[client.Object](idleManager(t).GetCache(), pod, itself))
-		}),
-		matching("a source that blocks", "timed out waiting for source", func(t *testing.T) error {
-			return sourceStart(soon(t, timeout), t, "blocked", brief, source.Func(func(ctx context.Context, _ queue) error { <-ctx.Done(); return nil }))
-		}),
-		matching("a controller that is started twice", "controller was started more than once", func(t *testing.T) error {
-			d, _ := startUnmanaged(t, controller.Options{}, nothing)
-			return d.Start(t.Context())
-		}),
-	}
+// stopWithStuckRunnable stops a manager whose runnable ignores its context.
+func stopWithStuckRunnable(t *testing.T) error {
+	mgr := newManager(t, ctrl.Options{GracefulShutdownTimeout: new(time.Millisecond)})
+	ctx, stopManager := context.WithCancel(t.Context())
+	defer stopManager()
+	must(t, mgr.Add(manager.RunnableFunc(func(context.Context) error {
+		<-mgr.Elected()
+		stopManager()
+		<-t.Context().Done()
+		return nil
+	})))
+	return mgr.Start(ctx)
 }
 
 // loseLease runs a manager whose requests are refused once it leads.
 func loseLease(t *testing.T) error {
-	var cutOff atomic.Bool
-	opts := ctrl.Options{Metrics: metricsserver.Options{BindAddress: "0"}}
-	election(t, &opts)
-	opts.LeaseDuration, opts.RenewDeadline = new(3*time.Second), new(2*time.Second)
-	mgr, err := ctrl.NewManager(wire(func(r *http.Request) *http.Response {
-		if cutOff.Load() {
+	var leading atomic.Bool
+	cfg := wire(func(r *http.Request) *http.Response {
+		if leading.Load() {
 			return refusal(r)
 		}
 		return nil
-	}), opts)
+	})
+	opts := ctrl.Options{Metrics: metricsserver.Options{BindAddress: "0"}}
+	election(t, &opts)
+	opts.LeaseDuration, opts.RenewDeadline = new(3*time.Second), new(2*time.Second)
+	mgr, err := ctrl.NewManager(cfg, opts)
 	must(t, err)
-	must(t, mgr.Add(manager.RunnableFunc(func(context.Context) error { cutOff.Store(true); return nil })))
-	return mgr.Start(soon(t, timeout))
+
+	must(t, mgr.Add(manager.RunnableFunc(func(context.Context) error { leading.Store(true); return nil })))
+	return mgr.Start(contextWithTimeout(t))
 }
 
-// unserved returns an object and a list of a kind that the server does not have.
-func unserved() (*unstructured.Unstructured, *unstructured.UnstructuredList) {
-	obj, list := widget("default", "a"), &unstructured.UnstructuredList{}
-	obj.SetKind("Unserved")
-	list.SetGroupVersionKind(widgetKind.GroupVersion().WithKind("UnservedList"))
-	return obj, list
+var builderErrors = []errorTest{
+	{
+		name: "a builder without a manager",
+		call: func(*testing.T) error {
+			return ctrl.NewControllerManagedBy(nil).For(&corev1.Pod{}).Complete(nothing)
+		},
+		want: "must provide a non-nil Manager",
+	}, {
+		name: "a builder without a reconciler",
+		call: func(t *testing.T) error {
+			return ctrl.NewControllerManagedBy(idleManager(t)).For(&corev1.Pod{}).Complete(nil)
+		},
+		want: "must provide a non-nil Reconciler",
+	}, {
+		name: "a builder with a type that is not in the scheme",
+		call: func(t *testing.T) error {
+			return ctrl.NewControllerManagedBy(idleManager(t)).For(&foreign{}).Complete(nothing)
+		},
+		want: notInScheme,
+	}, {
+		name: "a builder with two kinds",
+		call: func(t *testing.T) error {
+			obj := &corev1.Pod{}
+			return newBuilder(t, idleManager(t)).For(obj).For(obj).Complete(nothing)
+		},
+		wantPart: "For(...) should only be called once",
+	}, {
+		name: "a builder with Owns alone",
+		call: func(t *testing.T) error {
+			return newBuilder(t, idleManager(t)).Owns(&corev1.Pod{}).Complete(nothing)
+		},
+		wantPart: "Owns() can only be used together with For()",
+	}, {
+		name:     "a builder with no watch",
+		call:     func(t *testing.T) error { return newBuilder(t, idleManager(t)).Complete(nothing) },
+		wantPart: "there are no watches configured",
+	}, {
+		name: "a builder with no name",
+		call: func(t *testing.T) error {
+			unnamed := newBuilder(t, idleManager(t)).Named("")
+			return unnamed.Watches(&corev1.Pod{}, &handler.EnqueueRequestForObject{}).Complete(nothing)
+		},
+		wantPart: "one of For() or Named() must be called",
+	},
 }
 
-func typeAndText(err error) string { return fmt.Sprintf("%T %[1]v", err) }
+var shortSyncTimeout = controller.Options{CacheSyncTimeout: 2 * time.Second}
 
-func clientErrorCases() []testCase {
-	// undiscovered looks up a kind while the requests for paths with the prefix are refused.
-	undiscovered := func(t *testing.T, prefix string) error {
-		c, err := client.New(wire(func(r *http.Request) *http.Response {
-			if strings.HasPrefix(r.URL.Path, prefix) {
-				return refusal(r)
-			}
-			return nil
-		}), client.Options{})
-		must(t, err)
-		obj, _ := unserved()
-		_, _ = c.IsObjectNamespaced(obj) // the first lookup reads only the list of groups
-		return c.Create(t.Context(), obj)
-	}
-	get := func(ns, name string) func(*testing.T) error {
-		return func(t *testing.T) error {
-			return newClient(t).Get(t.Context(), client.ObjectKey{Namespace: ns, Name: name}, &corev1.ConfigMap{})
-		}
-	}
-	return []testCase{
-		exactly("a type that is not in the scheme", func(t *testing.T) error { return newClient(t).Create(t.Context(), &foreign{}) }),
-		{"error", "a kind that is not served", "", func(t *testing.T, o *outcome) {
-			c := newClient(t)
-			obj, list := unserved()
-			o.note("create", typeAndText(c.Create(t.Context(), obj)))
-			o.note("list", typeAndText(c.List(t.Context(), list)))
-			o.note("watch", typeAndText(errorOf(c.Watch(t.Context(), list))))
-			o.note("scope", typeAndText(errorOf(c.IsObjectNamespaced(obj))))
-		}},
-		matching("an object without a kind", "unstructured object has no kind", func(t *testing.T) error {
-			return newClient(t).Create(t.Context(), &unstructured.Unstructured{})
-		}),
-		matching("groups cannot be discovered", "failed to get server groups", func(t *testing.T) error { return undiscovered(t, "/api") }),
-		matching("resources cannot be discovered", "failed to get API group resources: unable to retrieve the complete list of server APIs", func(t *testing.T) error {
-			return undiscovered(t, "/apis/example.com")
-		}),
-		matching("get without a name", "resource name may not be empty", get("default", "")),
-		matching("get without a namespace", "an empty namespace may not be set when a resource name is provided", get("", "a")),
-		matching("create without a namespace", "an empty namespace may not be set during creation", func(t *testing.T) error {
+var controllerErrors = []errorTest{
+	{
+		name: "a controller without a name",
+		call: func(t *testing.T) error {
+			return errorOf(controller.New("", idleManager(t), controller.Options{Reconciler: nothing}))
+		},
+		want: "must specify Name for Controller",
+	}, {
+		name: "a controller without a reconciler",
+		call: func(t *testing.T) error {
+			return errorOf(controller.New(uniqueName(t), idleManager(t), controller.Options{}))
+		},
+		want: "must specify Reconciler",
+	}, {
+		name: "a controller without a name and a reconciler",
+		call: func(*testing.T) error {
+			return errorOf(controller.NewUnmanaged("", controller.Options{}))
+		},
+		want: "must specify Reconciler",
+	}, {
+		name: "a cache that does not sync",
+		call: func(t *testing.T) error {
+			neverStarted := idleManager(t).GetCache()
+			src := source.Kind[client.Object](neverStarted, &corev1.Pod{}, &handler.EnqueueRequestForObject{})
+			return runControllerWithSource(t, "late", shortSyncTimeout, src)
+		},
+		wantPart: "failed to wait for late caches to sync kind source: *v1.Pod: timed out waiting for cache to be synced",
+	}, {
+		name: "a source that blocks",
+		call: func(t *testing.T) error {
+			src := source.Func(func(ctx context.Context, _ queue) error {
+				<-ctx.Done()
+				return nil
+			})
+			return runControllerWithSource(t, "blocked", shortSyncTimeout, src)
+		},
+		wantPart: "timed out waiting for source",
+	}, {
+		name: "a controller that is started twice",
+		call: func(t *testing.T) error {
+			c, _ := startUnmanaged(t, controller.Options{}, nothing)
+			return c.Start(t.Context())
+		},
+		wantPart: "controller was started more than once",
+	},
+}
+
+var clientErrors = []errorTest{
+	{
+		name: "a client without a config",
+		call: func(*testing.T) error { return errorOf(client.New(nil, client.Options{})) },
+		want: "must provide non-nil rest.Config to client.New",
+	}, {
+		name: "a type that is not in the scheme",
+		call: func(t *testing.T) error { return newClient(t).Create(t.Context(), &foreign{}) },
+		want: notInScheme,
+	}, {
+		name:     "an object without a kind",
+		call:     func(t *testing.T) error { return newClient(t).Create(t.Context(), &unstructured.Unstructured{}) },
+		wantPart: "unstructured object has no kind",
+	}, {
+		name:     "groups cannot be discovered",
+		call:     func(t *testing.T) error { return createWithDiscoveryRefused(t, "/api") },
+		wantPart: "failed to get server groups",
+	}, {
+		name:     "resources cannot be discovered",
+		call:     func(t *testing.T) error { return createWithDiscoveryRefused(t, "/apis/example.com") },
+		wantPart: "failed to get API group resources: unable to retrieve the complete list of server APIs",
+	}, {
+		name: "get without a name",
+		call: func(t *testing.T) error {
+			return newClient(t).Get(t.Context(), client.ObjectKey{Namespace: "default"}, &corev1.ConfigMap{})
+		},
+		wantPart: "resource name may not be empty",
+	}, {
+		name: "get without a namespace",
+		call: func(t *testing.T) error {
+			return newClient(t).Get(t.Context(), client.ObjectKey{Name: "a"}, &corev1.ConfigMap{})
+		},
+		wantPart: "an empty namespace may not be set when a resource name is provided",
+	}, {
+		name: "create without a namespace",
+		call: func(t *testing.T) error {
 			return newClient(t).Create(t.Context(), newConfigMap("", "a", nil))
-		}),
-		exactly("a conflict in the fake client", func(t *testing.T) error {
+		},
+		wantPart: "an empty namespace may not be set during creation",
+	}, {
+		name: "a conflict in the fake client",
+		call: func(t *testing.T) error {
 			cm := newConfigMap("ns", "a", nil)
 			c := newFake().WithObjects(cm).Build()
-			cm.ResourceVersion = "1"
+			cm.ResourceVersion = "1" // the stored one is 999
 			return c.Update(t.Context(), cm)
-		}),
-		exactly("create with a resourceVersion in the fake client", func(t *testing.T) error {
-			return newFake().Build().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", ResourceVersion: "1"}})
-		}),
-		exactly("no index in the fake client", func(t *testing.T) error {
+		},
+		want: `Operation cannot be fulfilled on configmaps "a": object was modified`,
+	}, {
+		name: "create with a resourceVersion in the fake client",
+		call: func(t *testing.T) error {
+			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", ResourceVersion: "1"}}
+			return newFake().Build().Create(t.Context(), node)
+		},
+		want: "resourceVersion can not be set for Create requests",
+	}, {
+		name: "no index in the fake client",
+		call: func(t *testing.T) error {
 			return newFake().Build().List(t.Context(), &corev1.ConfigMapList{}, client.MatchingFields{"x": "1"})
-		}),
-	}
+		},
+		want: containing{"specifies selector on field x, but no index with name x has been registered"},
+	},
 }
 
-func cacheErrorCases() []testCase {
-	inDefault := func(t *testing.T) cache.Cache {
-		return running(t, server, cache.Options{DefaultNamespaces: map[string]cache.Config{"default": {}}})
-	}
-	return []testCase{
-		matching("get outside of the cache's namespaces", "because of unknown namespace for the cache", func(t *testing.T) error {
-			return inDefault(t).Get(t.Context(), client.ObjectKey{Namespace: "other", Name: "a"}, &corev1.ConfigMap{})
-		}),
-		matching("list outside of the cache's namespaces", "because of unknown namespace for the cache", func(t *testing.T) error {
-			return inDefault(t).List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace("other"))
-		}),
-		exactly("no index in the cache", func(t *testing.T) error {
-			return inDefault(t).List(t.Context(), &corev1.ConfigMapList{}, client.MatchingFields{"x": "1"})
-		}),
-		matching("an index is added twice", "^indexer conflict", func(t *testing.T) error {
-			c, none := inDefault(t), func(client.Object) []string { return nil }
-			must(t, c.IndexField(t.Context(), &corev1.ConfigMap{}, "x", none))
-			return c.IndexField(t.Context(), &corev1.ConfigMap{}, "x", none)
-		}),
-		exactly("a type that is not in the cache's scheme", func(t *testing.T) error {
-			return inDefault(t).Get(t.Context(), client.ObjectKey{Name: "a"}, &foreign{})
-		}),
-		{"error", "a kind that is not served, in the cache", "", func(t *testing.T, o *outcome) {
-			c := running(t, server, cache.Options{})
-			obj, list := unserved()
-			o.note("get", typeAndText(c.Get(t.Context(), client.ObjectKeyFromObject(obj), obj)))
-			o.note("list", typeAndText(c.List(t.Context(), list)))
-			o.note("informer", typeAndText(errorOf(c.GetInformer(t.Context(), obj))))
-		}},
-	}
+// createWithDiscoveryRefused creates an object of an unknown kind while all requests under
+// pathPrefix are forbidden.
+func createWithDiscoveryRefused(t *testing.T, pathPrefix string) error {
+	c, err := client.New(wire(func(r *http.Request) *http.Response {
+		if strings.HasPrefix(r.URL.Path, pathPrefix) {
+			return refusal(r)
+		}
+		return nil
+	}), client.Options{})
+	must(t, err)
+
+	obj, _ := unservedObjectAndList()
+	_, _ = c.IsObjectNamespaced(obj) // the first lookup reads only the list of groups
+	return c.Create(t.Context(), obj)
 }
 
-func helperErrorCases() []testCase {
-	own := func(owner string, obj client.Object) error {
-		return controllerutil.SetControllerReference(newConfigMap("ns", owner, nil), obj, scheme.Scheme)
-	}
-	return []testCase{
-		exactly("an owner in another namespace", func(*testing.T) error { return own("a", pod("other", "p")) }),
-		exactly("a namespaced owner of a cluster-scoped object", func(*testing.T) error { return own("a", &corev1.Node{}) }),
-		exactly("a second controller", func(t *testing.T) error {
-			p := pod("ns", "p")
-			must(t, own("a", p))
-			return own("b", p)
-		}),
-		exactly("no admission request in the context", func(t *testing.T) error { return errorOf(admission.RequestFromContext(t.Context())) }),
-		exactly("nothing to decode", func(*testing.T) error {
+var cacheErrors = []errorTest{
+	{
+		name: "get outside of the cache's namespaces",
+		call: func(t *testing.T) error {
+			c := startCacheIn(t, "default", cache.Options{})
+			return c.Get(t.Context(), objectKey("other", "a"), &corev1.ConfigMap{})
+		},
+		wantPart: "because of unknown namespace for the cache",
+	}, {
+		name: "list outside of the cache's namespaces",
+		call: func(t *testing.T) error {
+			c := startCacheIn(t, "default", cache.Options{})
+			return c.List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace("other"))
+		},
+		wantPart: "because of unknown namespace for the cache",
+	}, {
+		name: "no index in the cache",
+		call: func(t *testing.T) error {
+			c := startCacheIn(t, "default", cache.Options{})
+			return c.List(t.Context(), &corev1.ConfigMapList{}, client.MatchingFields{"x": "1"})
+		},
+		want: "Index with name field:x does not exist",
+	}, {
+		name: "an index is added twice",
+		call: func(t *testing.T) error {
+			c := startCacheIn(t, "default", cache.Options{})
+			must(t, c.IndexField(t.Context(), &corev1.ConfigMap{}, "x", indexNothing))
+			return c.IndexField(t.Context(), &corev1.ConfigMap{}, "x", indexNothing)
+		},
+		wantPrefix: "indexer conflict",
+	}, {
+		name: "a type that is not in the cache's scheme",
+		call: func(t *testing.T) error {
+			c := startCacheIn(t, "default", cache.Options{})
+			return c.Get(t.Context(), client.ObjectKey{Name: "a"}, &foreign{})
+		},
+		want: notInScheme,
+	},
+}
+
+var helperErrors = []errorTest{
+	{
+		name: "an owner in another namespace",
+		call: func(*testing.T) error { return setController("a", pod("other", "p")) },
+		want: "cross-namespace owner references are disallowed, owner's namespace ns, obj's namespace other",
+	}, {
+		name: "a namespaced owner of a cluster-scoped object",
+		call: func(*testing.T) error { return setController("a", &corev1.Node{}) },
+		want: "cluster-scoped resource must not have a namespace-scoped owner, owner's namespace ns",
+	}, {
+		name: "a second controller",
+		call: func(t *testing.T) error {
+			owned := pod("ns", "p")
+			must(t, setController("a", owned))
+			return setController("b", owned)
+		},
+		want: "Object ns/p is already owned by another ConfigMap controller a",
+	}, {
+		name: "no admission request in the context",
+		call: func(t *testing.T) error { return errorOf(admission.RequestFromContext(t.Context())) },
+		want: "admission.Request not found in context",
+	}, {
+		name: "nothing to decode",
+		call: func(*testing.T) error {
 			return admission.NewDecoder(scheme.Scheme).Decode(admission.Request{}, &corev1.Pod{})
-		}),
-		exactly("a webhook server that is not started", func(*testing.T) error { return webhook.NewServer(webhook.Options{}).StartedChecker()(nil) }),
-	}
+		},
+		want: "there is no content to decode",
+	}, {
+		name: "a webhook server that is not started",
+		call: func(*testing.T) error {
+			return webhook.NewServer(webhook.Options{}).StartedChecker()(nil)
+		},
+		want: "webhook server has not been started yet",
+	},
+}
+
+// setController makes a ConfigMap in the namespace "ns" the controller of obj.
+func setController(ownerName string, obj client.Object) error {
+	return controllerutil.SetControllerReference(newConfigMap("ns", ownerName, nil), obj, scheme.Scheme)
+}
+
+// Programs assert the type of this error, so it must not be wrapped.
+const (
+	noMatchText      = `no matches for kind "Unserved" in version "example.com/v1"`
+	unwrappedNoMatch = "*meta.NoKindMatchError " + noMatchText
+)
+
+func unservedKindInClient(t *testing.T, o *outcome) {
+	c := newClient(t)
+	obj, list := unservedObjectAndList()
+
+	o.expect(t, "create", typeAndText(c.Create(t.Context(), obj)), unwrappedNoMatch)
+	o.expect(t, "list", typeAndText(c.List(t.Context(), list)), unwrappedNoMatch)
+	_, err := c.Watch(t.Context(), list)
+	o.expect(t, "watch", typeAndText(err), unwrappedNoMatch)
+
+	_, err = c.IsObjectNamespaced(obj) // the one call that does wrap it
+	o.expect(t, "scope", typeAndText(err), "*fmt.wrapError failed to get restmapping: "+noMatchText)
+}
+
+func unservedKindInCache(t *testing.T, o *outcome) {
+	c := running(t, server, cache.Options{})
+	obj, list := unservedObjectAndList()
+
+	o.expect(t, "get", typeAndText(c.Get(t.Context(), client.ObjectKeyFromObject(obj), obj)), unwrappedNoMatch)
+	o.expect(t, "list", typeAndText(c.List(t.Context(), list)), unwrappedNoMatch)
+	_, err := c.GetInformer(t.Context(), obj)
+	o.expect(t, "informer", typeAndText(err), unwrappedNoMatch)
 }

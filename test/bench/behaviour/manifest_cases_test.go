@@ -4,66 +4,118 @@
 package behaviour
 
 import (
-	"bytes"
+	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	admissionv1 "k8s.io/api/admission/v1"
-	corev1 "k8s.io/api/core/v1"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
-	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-func manifestCases() []testCase { return append(manifestFileCases(), envtestCases()...) }
+// Each case runs on controller-runtime (upstream) and on Wherry. o.expect takes a label, the
+// observed value and the expected one. Errors are compared by kind, and nil is "ok".
 
-func manifestFileCases() []testCase {
-	definition := func(plural string) string {
-		b, err := crd(plural, "Thing", "Namespaced").MarshalJSON()
-		utilruntime.Must(err)
-		return string(b)
+// manifestCases cover which CRDs envtest finds in a directory. The CRDs have the plurals "as" and
+// "bs".
+func manifestCases() []testCase {
+	cases := inArea("envtest", []testCase{
+		{name: "manifests: a kustomize patch beside its CRD", run: kustomizePatchIsSkipped},
+		{name: "manifests: an integer with a decimal point", run: integerWithDecimalPoint},
+		{name: "manifests: an empty folder", run: emptyManifestDir},
+		{name: "manifests: UTF-16", run: manifestInUTF16,
+			why: "manifests are read as kubectl reads them"},
+		{name: "manifests: a List", run: manifestWithList,
+			why: "manifests are read as kubectl reads them"},
+		{name: "manifests: an extension in capitals", run: upperCaseExtension,
+			why: "the letter case of an extension does not matter"},
+		{name: "a short wait for a CRD that is served", run: shortWaitForServedCRD},
+	})
+	return slices.Concat(cases, envtestCases())
+}
+
+// crdJSON returns the manifest of a CRD with this plural, ending in a newline.
+func crdJSON(t *testing.T, plural string) string {
+	return toJSON(t, crd(plural, "Thing", "Namespaced")) + "\n"
+}
+
+// expectCRDsIn writes the files to a directory, and checks which CRDs ReadCRDFiles finds there.
+func expectCRDsIn(t *testing.T, o *outcome, files map[string]string, wantPlurals any) {
+	t.Helper()
+	dir := t.TempDir()
+	for name, content := range files {
+		writeFile(t, dir, name, content)
 	}
-	read := func(name, why string, files map[string]string) testCase {
-		return testCase{"envtest", "manifests: " + name, why, func(t *testing.T, o *outcome) {
-			opts := envtest.CRDInstallOptions{Paths: []string{t.TempDir()}}
-			for file, content := range files {
-				written(t, opts.Paths[0], file, content)
-			}
-			o.note("read", envtest.ReadCRDFiles(&opts))
-			var found []string
-			for _, d := range opts.CRDs {
-				found = append(found, d.Spec.Names.Plural)
-			}
-			slices.Sort(found)
-			o.note("found", found)
-		}}
+
+	opts := envtest.CRDInstallOptions{Paths: []string{dir}}
+	o.expect(t, "read", envtest.ReadCRDFiles(&opts), "ok")
+
+	var plurals []string
+	for _, definition := range opts.CRDs {
+		plurals = append(plurals, definition.Spec.Names.Plural)
 	}
-	const likeKubectl = "manifests are read as kubectl reads them"
-	const patch = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: as.example.com}\nspec: {conversion: {strategy: None}}\n"
-	a, b := definition("as"), definition("bs")
-	return []testCase{
-		read("a kustomize patch beside its CRD", "", map[string]string{"a.yaml": a, "patch.yaml": patch}),
-		read("an integer with a decimal point", "", map[string]string{"a.json": strings.ReplaceAll(a, `"type":"string"`, `"type":"string","maxLength":32768.0`)}),
-		read("an empty folder", "", nil),
-		read("UTF-16", likeKubectl, map[string]string{"a.yaml": inUTF16("---\n" + a + "---\n" + b)}),
-		read("a List", likeKubectl, map[string]string{"a.json": `{"apiVersion":"v1","kind":"List","items":[` + a + "," + b + "]}"}),
-		read("an extension in capitals", "the letter case of an extension does not matter", map[string]string{"A.YAML": a}),
-		{"envtest", "a short wait for a CRD that is served", "", func(t *testing.T, o *outcome) {
-			opts := envtest.CRDInstallOptions{Paths: []string{written(t, t.TempDir(), "a.json", definition("widgets"))}, PollInterval: time.Millisecond}
-			must(t, envtest.ReadCRDFiles(&opts))
-			for _, opts.MaxTime = range []time.Duration{timeout, time.Nanosecond} {
-				o.note(opts.MaxTime.String(), envtest.WaitForCRDs(rest.CopyConfig(server), opts.CRDs, opts))
-			}
-		}},
-		hooked("a deeply nested object", "an object with more than 256 levels", func(t *testing.T, o *outcome) {
-			deep := strings.Repeat(`{"a":`, 300) + "1" + strings.Repeat("}", 300)
-			hook := admission.WithDefaulter(scheme.Scheme, defaults(func(*corev1.ConfigMap) error { return nil }))
-			_, body := asked(standalone(t, hook), "application/json", review(admissionv1.Create, `{"apiVersion":"v1","kind":"ConfigMap","x":`+deep+"}", ""))
-			o.note("allowed", bytes.Contains(body, []byte(`"allowed":true`)))
-		}),
+	slices.Sort(plurals)
+	o.expect(t, "found", plurals, wantPlurals)
+}
+
+// kustomizePatchIsSkipped checks that a fragment with the name of a CRD does not replace it.
+func kustomizePatchIsSkipped(t *testing.T, o *outcome) {
+	const patch = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: as.example.com}
+spec: {conversion: {strategy: None}}
+`
+	expectCRDsIn(t, o, map[string]string{"a.yaml": crdJSON(t, "as"), "patch.yaml": patch}, "[as]")
+}
+
+// integerWithDecimalPoint checks that 32768.0 is accepted for an integer field.
+func integerWithDecimalPoint(t *testing.T, o *outcome) {
+	const manifest = `{
+		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+		"metadata": {"name": "as.example.com"},
+		"spec": {
+			"group": "example.com", "scope": "Namespaced", "names": {"plural": "as", "kind": "Thing"},
+			"versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {
+				"type": "object", "properties": {"color": {"type": "string", "maxLength": 32768.0}}
+			}}}]
+		}
+	}`
+	expectCRDsIn(t, o, map[string]string{"a.json": manifest}, "[as]")
+}
+
+// emptyManifestDir checks that finding nothing is no error.
+func emptyManifestDir(t *testing.T, o *outcome) {
+	expectCRDsIn(t, o, nil, "[]")
+}
+
+// manifestInUTF16 checks whether the document separators of such a file are recognized.
+func manifestInUTF16(t *testing.T, o *outcome) {
+	twoDocuments := "---\n" + crdJSON(t, "as") + "---\n" + crdJSON(t, "bs")
+	files := map[string]string{"a.yaml": encodeUTF16(twoDocuments)}
+	expectCRDsIn(t, o, files, perLibrary{upstream: "[as]", wherry: "[as bs]"})
+}
+
+// manifestWithList checks whether the items of a List are read.
+func manifestWithList(t *testing.T, o *outcome) {
+	list := fmt.Sprintf(`{"apiVersion":"v1","kind":"List","items":[%s,%s]}`, crdJSON(t, "as"), crdJSON(t, "bs"))
+	expectCRDsIn(t, o, map[string]string{"a.json": list}, perLibrary{upstream: "[]", wherry: "[as bs]"})
+}
+
+// upperCaseExtension checks whether a .YAML file counts as a manifest.
+func upperCaseExtension(t *testing.T, o *outcome) {
+	files := map[string]string{"A.YAML": crdJSON(t, "as")}
+	expectCRDsIn(t, o, files, perLibrary{upstream: "[]", wherry: "[as]"})
+}
+
+// shortWaitForServedCRD checks that WaitForCRDs looks at least once, however short MaxTime is.
+func shortWaitForServedCRD(t *testing.T, o *outcome) {
+	path := writeFile(t, t.TempDir(), "a.json", crdJSON(t, "widgets")) // TestMain has installed these
+	opts := envtest.CRDInstallOptions{Paths: []string{path}, PollInterval: time.Millisecond}
+	must(t, envtest.ReadCRDFiles(&opts))
+
+	for _, maxTime := range []time.Duration{timeout, time.Nanosecond} {
+		opts.MaxTime = maxTime
+		err := envtest.WaitForCRDs(rest.CopyConfig(server), opts.CRDs, opts)
+		o.expect(t, maxTime.String(), err, "ok")
 	}
 }

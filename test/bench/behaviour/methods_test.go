@@ -46,118 +46,144 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/conversion"
 )
 
-// methodsFile has the exported methods of controller-runtime's values.
+// methodsFile lists the exported methods of the values that controller-runtime returns as
+// interfaces. make behaviour records it.
 const methodsFile = "methods.json"
 
-// lackedMethods are those that Wherry leaves out: a pattern for "value method", and what compat/differences.md says about them.
-var lackedMethods = map[string]string{
-	`^manager\.New (Lock|TryLock|Unlock)\(`:                       "the manager's mutex",
-	`^(cache\.New|manager\.New\.GetFieldIndexer) (Peek|Remove)\(`: "the cache's Peek and Remove",
-	`^cache\S+ On(Add|Update|Delete)\(`:                           "an informer's OnAdd, OnUpdate and OnDelete",
-	`^log\S+ Fulfill\(`:                                           "the log sink's Fulfill",
-	`^fake\.Build\.Watch `:                                        "a watch is no RaceFreeFakeWatcher",
-	`^leaderelection.*LeaderElectionRecord`:                       "use Wherry's interface for locks",
+// omittedMethods are those that Wherry leaves out on purpose.
+var omittedMethods = []struct {
+	pattern string // matches "FUNCTION METHOD(PARAMETERS) RESULTS"
+	why     string // quotes compat/differences.md
+}{
+	{pattern: `^manager\.New (Lock|TryLock|Unlock)\(`, why: "the manager's mutex"},
+	{pattern: `^(cache\.New|manager\.New\.GetFieldIndexer) (Peek|Remove)\(`, why: "the cache's Peek and Remove"},
+	{pattern: `^cache\S+ On(Add|Update|Delete)\(`, why: "an informer's OnAdd, OnUpdate and OnDelete"},
+	{pattern: `^log\S+ Fulfill\(`, why: "the log sink's Fulfill"},
+	{pattern: `^fake\.Build\.Watch `, why: "a watch is no RaceFreeFakeWatcher"},
+	{pattern: `^leaderelection.*LeaderElectionRecord`, why: "use Wherry's interface for locks"},
 }
 
-// values are results of functions that return an interface, by the name of the function.
-type values map[string]any
-
-// add returns a function that takes the results of a call that can fail.
-func (v values) add(t *testing.T, name string) func(any, error) {
-	return func(value any, err error) {
-		t.Helper()
-		must(t, err)
-		v[name] = value
-	}
-}
-
-// TestMethodCases checks that a type assertion to an interface works on Wherry if it does on controller-runtime.
+// A value may have more methods than the interface that it is returned as, and programs reach those
+// with type assertions. So Wherry's values need all methods that controller-runtime's have.
+// Compiled with controller-runtime, the test checks that methodsFile is up to date.
 func TestMethodCases(t *testing.T) {
-	found := map[string][]string{}
-	for _, group := range []values{clientValues(t), managerValues(t), controllerValues(t), webhookValues(t)} {
+	got := map[string][]string{}
+	for _, group := range []valuesByFunc{clientValues(t), managerValues(t), controllerValues(t), webhookValues(t)} {
 		for name, value := range group {
-			found[name] = methodsOf(value)
+			got[name] = methodsOf(value)
 		}
 	}
-	if *update && library() != "wherry" {
-		b, err := json.MarshalIndent(found, "", "\t")
+	if *update && !onWherry() {
+		data, err := json.MarshalIndent(got, "", "\t")
 		must(t, err)
-		must(t, os.WriteFile(methodsFile, append(b, '\n'), 0o666))
+		must(t, os.WriteFile(methodsFile, append(data, '\n'), 0o666))
 	}
-	b, err := os.ReadFile(methodsFile)
+
+	data, err := os.ReadFile(methodsFile)
 	must(t, err)
-	var theirs map[string][]string
-	must(t, json.Unmarshal(b, &theirs))
-	if len(found) != len(theirs) || library() != "wherry" && !reflect.DeepEqual(found, theirs) {
+	var want map[string][]string
+	must(t, json.Unmarshal(data, &want))
+	if len(got) != len(want) {
+		t.Fatalf("got %d values, but %s has %d; run make behaviour", len(got), methodsFile, len(want))
+	}
+	if !onWherry() && !reflect.DeepEqual(got, want) {
 		t.Fatalf("%s is out of date; run make behaviour", methodsFile)
 	}
-	listed := differences(t)
-	var lacked []string
-	for name, methods := range theirs {
+
+	var missing []string
+	for name, methods := range want {
 		for _, method := range methods {
-			if !slices.Contains(found[name], method) {
-				lacked = append(lacked, name+" "+method)
+			if !slices.Contains(got[name], method) {
+				missing = append(missing, name+" "+method)
 			}
 		}
 	}
-	for pattern, why := range lackedMethods {
-		before := len(lacked)
-		lacked = slices.DeleteFunc(lacked, regexp.MustCompile(pattern).MatchString)
-		if !listed(why) || library() == "wherry" && len(lacked) == before {
-			t.Errorf("%s must match a missing method, and compat/differences.md must say %q", pattern, why)
+	expectOnlyDocumentedOmissions(t, missing)
+}
+
+// expectOnlyDocumentedOmissions checks that omittedMethods covers all missing methods, and that each
+// of its entries is documented and still needed.
+func expectOnlyDocumentedOmissions(t *testing.T, missing []string) {
+	isDocumented := differences(t)
+	for _, omitted := range omittedMethods {
+		if !isDocumented(omitted.why) {
+			t.Errorf("compat/differences.md does not say %q", omitted.why)
 		}
+		matches := regexp.MustCompile(omitted.pattern).MatchString
+		if onWherry() && !slices.ContainsFunc(missing, matches) {
+			t.Errorf("%s matches no missing method", omitted.pattern)
+		}
+		missing = slices.DeleteFunc(missing, matches)
 	}
-	for _, method := range lacked {
+
+	for _, method := range missing {
 		t.Errorf("missing in the result of %s", method)
 	}
 }
 
-// qualifier matches the package of a type. The libraries have the same types in different packages.
-var qualifier = regexp.MustCompile(`\w[\w./-]*\.`)
+var packageQualifier = regexp.MustCompile(`\w[\w./-]*\.`)
 
+// methodsOf returns signatures such as "Start(Context) error". It drops the packages of types,
+// because they differ between the libraries.
 func methodsOf(value any) []string {
 	var methods []string
 	for method, bound := range reflect.ValueOf(value).Methods() {
-		methods = append(methods, method.Name+qualifier.ReplaceAllString(strings.TrimPrefix(bound.Type().String(), "func"), ""))
+		signature := strings.TrimPrefix(bound.Type().String(), "func")
+		methods = append(methods, method.Name+packageQualifier.ReplaceAllString(signature, ""))
 	}
 	return methods
 }
 
-func clientValues(t *testing.T) values {
-	c, f, p := newClient(t), newFake().Build(), pod("ns", "a")
-	v := values{
-		"client.MergeFrom":                          client.MergeFrom(p),
-		"client.StrategicMergeFrom":                 client.StrategicMergeFrom(p),
+// valuesByFunc has one result of each function that returns an interface. Only the dynamic types
+// matter, so the calls below use the simplest arguments that work.
+type valuesByFunc map[string]any
+
+func clientValues(t *testing.T) valuesByFunc {
+	c, fakeClient, obj := newClient(t), newFake().Build(), pod("ns", "a")
+
+	v := valuesByFunc{
+		"client.MergeFrom":                          client.MergeFrom(obj),
+		"client.StrategicMergeFrom":                 client.StrategicMergeFrom(obj),
 		"client.RawPatch":                           client.RawPatch(types.MergePatchType, nil),
 		"client.Merge":                              client.Merge,
-		"client.WithSubResourceBody":                client.WithSubResourceBody(p),
+		"client.WithSubResourceBody":                client.WithSubResourceBody(obj),
 		"client.ApplyConfigurationFromUnstructured": client.ApplyConfigurationFromUnstructured(widget("ns", "a")),
-		"fake.Build.RESTMapper":                     f.RESTMapper(),
+		"fake.Build.RESTMapper":                     fakeClient.RESTMapper(),
 		"log.Log.GetSink":                           log.Log.GetSink(),
 		"zap.New.GetSink":                           zap.New().GetSink(),
 	}
+
 	plain, err := client.New(server, client.Options{})
 	must(t, err)
 	for name, each := range map[string]client.Client{
-		"client.New": plain, "client.NewWithWatch": c, "client.NewDryRunClient": client.NewDryRunClient(c),
-		"client.NewNamespacedClient": client.NewNamespacedClient(c, "ns"), "client.WithFieldOwner": client.WithFieldOwner(c, "me"),
-		"client.WithFieldValidation": client.WithFieldValidation(c, "Strict"), "fake.Build": f,
-		"interceptor.NewClient": interceptor.NewClient(c, interceptor.Funcs{}),
+		"client.New":                 plain,
+		"client.NewWithWatch":        c,
+		"client.NewDryRunClient":     client.NewDryRunClient(c),
+		"client.NewNamespacedClient": client.NewNamespacedClient(c, "ns"),
+		"client.WithFieldOwner":      client.WithFieldOwner(c, "me"),
+		"client.WithFieldValidation": client.WithFieldValidation(c, "Strict"),
+		"fake.Build":                 fakeClient,
+		"interceptor.NewClient":      interceptor.NewClient(c, interceptor.Funcs{}),
 	} {
-		v[name], v[name+".Status"] = each, each.Status()
+		v[name] = each
+		v[name+".Status"] = each.Status()
 	}
-	for name, each := range map[string]client.WithWatch{"client.NewWithWatch": c, "fake.Build": f} {
+
+	for name, each := range map[string]client.WithWatch{"client.NewWithWatch": c, "fake.Build": fakeClient} {
 		w, err := each.Watch(t.Context(), &corev1.NodeList{})
-		v.add(t, name+".Watch")(w, err)
+		must(t, err)
+		v[name+".Watch"] = w
 		w.Stop()
 	}
-	v.add(t, "apiutil.RESTClientForGVK")(apiutil.RESTClientForGVK(widgetKind, false, true, server, scheme.Codecs, &http.Client{}))
+	v["apiutil.RESTClientForGVK"], err = apiutil.RESTClientForGVK(widgetKind, false, true, server, scheme.Codecs, &http.Client{})
+	must(t, err)
 	return v
 }
 
-func managerValues(t *testing.T) values {
+func managerValues(t *testing.T) valuesByFunc {
 	mgr := idleManager(t)
-	v := values{
+
+	v := valuesByFunc{
 		"manager.New":                      mgr,
 		"manager.New.GetRESTMapper":        mgr.GetRESTMapper(),
 		"manager.New.GetClient":            mgr.GetClient(),
@@ -167,39 +193,54 @@ func managerValues(t *testing.T) values {
 		"manager.New.GetEventRecorderFor":  mgr.GetEventRecorderFor("a"), //nolint:staticcheck // programs use it
 		"manager.New.GetConverterRegistry": mgr.GetConverterRegistry(),
 	}
-	v.add(t, "cluster.New")(cluster.New(server))
-	v.add(t, "metrics/server.NewServer")(metricsserver.NewServer(metricsserver.Options{}, server, mgr.GetHTTPClient()))
+
+	var err error
+	v["cluster.New"], err = cluster.New(server)
+	must(t, err)
+	v["metrics/server.NewServer"], err = metricsserver.NewServer(metricsserver.Options{}, server, mgr.GetHTTPClient())
+	must(t, err)
+
 	lock := leaderelection.Options{LeaderElection: true, LeaderElectionID: "a", LeaderElectionNamespace: "default"}
-	v.add(t, "leaderelection.NewResourceLock")(leaderelection.NewResourceLock(rest.CopyConfig(server), mgr, lock))
-	v.add(t, "leaderelection/fake.NewResourceLock")(fakelock.NewResourceLock(server, mgr, lock))
+	v["leaderelection.NewResourceLock"], err = leaderelection.NewResourceLock(rest.CopyConfig(server), mgr, lock)
+	must(t, err)
+	v["leaderelection/fake.NewResourceLock"], err = fakelock.NewResourceLock(server, mgr, lock)
+	must(t, err)
+
 	for name, opts := range map[string]cache.Options{
 		"cache.New":                    {},
 		"cache.New(DefaultNamespaces)": {DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}},
 		"cache.New(ByObject)":          {ByObject: map[client.Object]cache.ByObject{&corev1.Node{}: {Label: labels.Everything()}}},
 	} {
 		c, err := cache.New(server, opts)
-		v.add(t, name)(c, err)
-		v.add(t, name+".GetInformerForKind(Node)")(c.GetInformerForKind(t.Context(), corev1.SchemeGroupVersion.WithKind("Node")))
+		must(t, err)
+		v[name] = c
+		v[name+".GetInformerForKind(Node)"], err = c.GetInformerForKind(t.Context(), corev1.SchemeGroupVersion.WithKind("Node"))
+		must(t, err)
 		informer, err := c.GetInformer(t.Context(), widget("", ""))
-		v.add(t, name+".GetInformer")(informer, err)
-		v.add(t, name+".GetInformer.AddEventHandler")(informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{}))
+		must(t, err)
+		v[name+".GetInformer"] = informer
+		v[name+".GetInformer.AddEventHandler"], err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{})
+		must(t, err)
 	}
-	v.add(t, "informertest.GetInformer")((&informertest.FakeInformers{}).GetInformer(t.Context(), &corev1.Pod{}))
+	v["informertest.GetInformer"], err = (&informertest.FakeInformers{}).GetInformer(t.Context(), &corev1.Pod{})
+	must(t, err)
 	return v
 }
 
-func controllerValues(t *testing.T) values {
+func controllerValues(t *testing.T) valuesByFunc {
 	mgr, h, p := idleManager(t), &handler.EnqueueRequestForObject{}, predicate.Funcs{}
 	q := priorityqueue.New[string](uniqueName(t))
 	defer q.ShutDown()
-	_, ofSource := startUnmanaged(t, controller.Options{}, nothing)
-	v := values{
+	mapToNothing := func(context.Context, client.Object) []reconcile.Request { return nil }
+	_, sourceQueue := startUnmanaged(t, controller.Options{}, nothing)
+
+	v := valuesByFunc{
 		"priorityqueue.New":                    q,
-		"the queue of a source":                ofSource,
+		"the queue of a source":                sourceQueue,
 		"source.Kind":                          source.Kind[client.Object](mgr.GetCache(), &corev1.Pod{}, h),
 		"source.Channel":                       source.Channel(make(chan event.GenericEvent), h),
 		"handler.EnqueueRequestForOwner":       handler.EnqueueRequestForOwner(scheme.Scheme, mgr.GetRESTMapper(), &corev1.Pod{}),
-		"handler.EnqueueRequestsFromMapFunc":   handler.EnqueueRequestsFromMapFunc(func(context.Context, client.Object) []reconcile.Request { return nil }),
+		"handler.EnqueueRequestsFromMapFunc":   handler.EnqueueRequestsFromMapFunc(mapToNothing),
 		"handler.WithLowPriorityWhenUnchanged": handler.WithLowPriorityWhenUnchanged(h),
 		"predicate.And":                        predicate.And(p),
 		"predicate.Or":                         predicate.Or(p),
@@ -208,8 +249,14 @@ func controllerValues(t *testing.T) values {
 		"reconcile.AsReconciler":               reconcile.AsReconciler[*corev1.Pod](mgr.GetClient(), nil),
 		"finalizer.NewFinalizers":              finalizer.NewFinalizers(),
 	}
-	v.add(t, "predicate.LabelSelectorPredicate")(predicate.LabelSelectorPredicate(metav1.LabelSelector{}))
-	v.add(t, "controller.New")(controller.New(uniqueName(t), mgr, controller.Options{Reconciler: nothing}))
+
+	var err error
+	v["predicate.LabelSelectorPredicate"], err = predicate.LabelSelectorPredicate(metav1.LabelSelector{})
+	must(t, err)
+	v["controller.New"], err = controller.New(uniqueName(t), mgr, controller.Options{Reconciler: nothing})
+	must(t, err)
+
+	// The error of a failed finalizer is such a value too.
 	failing, cm := finalizer.NewFinalizers(), newConfigMap("ns", "a", nil)
 	cm.Finalizers, cm.DeletionTimestamp = []string{"a"}, new(metav1.Now())
 	must(t, failing.Register("a", finalizerFunc(func(context.Context, client.Object) (finalizer.Result, error) {
@@ -219,11 +266,13 @@ func controllerValues(t *testing.T) values {
 	return v
 }
 
-func webhookValues(t *testing.T) values {
+func webhookValues(t *testing.T) valuesByFunc {
 	hook := admission.WithDefaulter(scheme.Scheme, numbers{})
 	spoke := conversion.NewSpokeConverter(&gaugeV2{},
-		func(context.Context, *gaugeV1, *gaugeV2) error { return nil }, func(context.Context, *gaugeV2, *gaugeV1) error { return nil })
-	v := values{
+		func(context.Context, *gaugeV1, *gaugeV2) error { return nil },
+		func(context.Context, *gaugeV2, *gaugeV1) error { return nil })
+
+	v := valuesByFunc{
 		"webhook.NewServer":                webhook.NewServer(webhook.Options{}),
 		"admission.NewDecoder":             admission.NewDecoder(scheme.Scheme),
 		"admission.WithDefaulter.Handler":  hook.Handler,
@@ -234,6 +283,9 @@ func webhookValues(t *testing.T) values {
 		"conversion.NewWebhookHandler":     conversion.NewWebhookHandler(scheme.Scheme, conversion.NewRegistry()),
 		"conversion.NewSpokeConverter":     spoke,
 	}
-	v.add(t, "conversion.NewHubSpokeConverter")(conversion.NewHubSpokeConverter(&gaugeV1{}, spoke)(gaugeScheme(t)))
+
+	var err error
+	v["conversion.NewHubSpokeConverter"], err = conversion.NewHubSpokeConverter(&gaugeV1{}, spoke)(gaugeScheme())
+	must(t, err)
 	return v
 }

@@ -4,416 +4,333 @@
 package behaviour
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/watch"
 	coreapply "k8s.io/client-go/applyconfigurations/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// verbKind is a small kind with a status, and the JSON of what the cases write.
-type verbKind struct {
-	schema.GroupVersionKind
-	spec, otherSpec, status string
-}
-
-var (
-	verbQuota = verbKind{corev1.SchemeGroupVersion.WithKind("ResourceQuota"),
-		`{"spec":{"hard":{"pods":"1"}}}`, `{"spec":{"hard":{"pods":"2"}}}`, `{"status":{"used":{"pods":"1"}}}`}
-	verbWidget = verbKind{widgetKind, `{"spec":{"size":1}}`, `{"spec":{"size":9007199254740993}}`, `{"status":{"ready":true}}`}
-)
-
-// verbTypedWidget is a custom resource with a Go type.
-type verbTypedWidget struct {
-	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata"`
-	Spec              struct {
-		Size int64 `json:"size,omitempty"`
-	} `json:"spec,omitzero"`
-	Status struct {
-		Ready bool `json:"ready,omitempty"`
-	} `json:"status,omitzero"`
-}
-
-func (w *verbTypedWidget) DeepCopyObject() runtime.Object {
-	out := *w
-	w.DeepCopyInto(&out.ObjectMeta)
-	return &out
-}
-
-type verbTypedWidgetList struct {
-	metav1.TypeMeta `json:",inline"`
-	metav1.ListMeta `json:"metadata"`
-	Items           []verbTypedWidget `json:"items"`
-}
-
-func (l *verbTypedWidgetList) DeepCopyObject() runtime.Object { return new(*l) }
-
-// These types embed an unstructured object or list beside a field of their own.
-type (
-	verbByPointer struct {
-		*unstructured.Unstructured
-		own string
-	}
-	verbByValue struct {
-		unstructured.Unstructured
-		own string
-	}
-	verbListByPointer struct {
-		*unstructured.UnstructuredList
-		own string
-	}
-	verbListByValue struct {
-		unstructured.UnstructuredList
-		own string
-	}
-)
-
-func (v *verbByPointer) ownField() string      { return v.own }
-func (v *verbByValue) ownField() string        { return v.own }
-func (v *verbListByPointer) ownField() string  { return v.own }
-func (v *verbListByValue) ownField() string    { return v.own }
-func (v *verbByPointer) IsApplyConfiguration() {}
-
-// A verbSubject is a kind in one form, with functions that return an empty object and an empty list.
-type verbSubject struct {
-	name  string
-	kind  verbKind
-	typed bool
-	empty func() (client.Object, client.ObjectList)
-}
-
-func verbSubjects() []verbSubject {
-	plain := func() (client.Object, client.ObjectList) {
-		return &unstructured.Unstructured{}, &unstructured.UnstructuredList{}
-	}
-	metadata := func() (client.Object, client.ObjectList) {
-		return &metav1.PartialObjectMetadata{}, &metav1.PartialObjectMetadataList{}
-	}
-	return []verbSubject{
-		{"typed", verbQuota, true, func() (client.Object, client.ObjectList) { return &corev1.ResourceQuota{}, &corev1.ResourceQuotaList{} }},
-		{"unstructured", verbQuota, false, plain},
-		{"metadata", verbQuota, false, metadata},
-		{"custom, typed", verbWidget, true, func() (client.Object, client.ObjectList) { return &verbTypedWidget{}, &verbTypedWidgetList{} }},
-		{"custom, unstructured", verbWidget, false, plain},
-		{"custom, metadata", verbWidget, false, metadata},
-		{"embeds *Unstructured", verbWidget, false, func() (client.Object, client.ObjectList) {
-			return &verbByPointer{&unstructured.Unstructured{}, "kept"}, &verbListByPointer{&unstructured.UnstructuredList{}, "kept"}
-		}},
-		{"embeds Unstructured", verbQuota, false, func() (client.Object, client.ObjectList) {
-			return &verbByValue{own: "kept"}, &verbListByValue{own: "kept"}
-		}},
-	}
-}
-
-// A verbRun is one verb with one subject.
-type verbRun struct {
-	*wholeObject
-	verbSubject
-	ctx context.Context
-	c   client.WithWatch
-}
-
-func newVerbRun(t *testing.T, o *outcome, s verbSubject) *verbRun {
-	known := runtime.NewScheme()
-	must(t, corev1.AddToScheme(known))
-	known.AddKnownTypeWithName(widgetKind, &verbTypedWidget{})
-	known.AddKnownTypeWithName(widgetKind.GroupVersion().WithKind("WidgetList"), &verbTypedWidgetList{})
-	metav1.AddToGroupVersion(known, widgetKind.GroupVersion())
-	c, err := client.NewWithWatch(server, client.Options{Scheme: known, FieldOwner: "me"})
-	must(t, err)
-	return &verbRun{followWhole(t, o, namespace(t), s.kind.GroupVersionKind), s, t.Context(), c}
-}
-
-// object returns the object "a" with nothing but its key and the given JSON.
-func (r *verbRun) object(edits ...string) client.Object {
-	obj, _ := r.empty()
-	if !r.typed {
-		obj.GetObjectKind().SetGroupVersionKind(r.kind.GroupVersionKind)
-	}
-	obj.SetNamespace(r.ns)
-	obj.SetName("a")
-	return r.edit(obj, edits...)
-}
-
-func (r *verbRun) list() client.ObjectList {
-	_, list := r.empty()
-	if !r.typed {
-		list.GetObjectKind().SetGroupVersionKind(r.kind.GroupVersion().WithKind(r.kind.Kind + "List"))
-	}
-	return list
-}
-
-// edit merges JSON into obj, as far as its form has the fields.
-func (r *verbRun) edit(obj client.Object, edits ...string) client.Object {
-	for _, text := range edits {
-		if u, ok := obj.(runtime.Unstructured); ok {
-			var fields map[string]any
-			must(r.t, utiljson.Unmarshal([]byte(text), &fields))
-			verbMerge(u.UnstructuredContent(), fields)
-		} else {
-			must(r.t, json.Unmarshal([]byte(text), obj))
-		}
-	}
-	return obj
-}
-
-func verbMerge(into, fields map[string]any) {
-	for key, value := range fields {
-		old, wasObject := into[key].(map[string]any)
-		if inner, isObject := value.(map[string]any); wasObject && isObject {
-			verbMerge(old, inner)
-		} else {
-			into[key] = value
-		}
-	}
-}
-
-// document is like object, but always unstructured.
-func (r *verbRun) document(edits ...string) *unstructured.Unstructured {
-	u := &unstructured.Unstructured{}
-	u.SetGroupVersionKind(r.kind.GroupVersionKind)
-	u.SetNamespace(r.ns)
-	u.SetName("a")
-	r.edit(u, edits...)
-	return u
-}
-
-// seed creates the object without the tested library, and reads it with it.
-func (r *verbRun) seed(edits ...string) client.Object {
-	_, err := r.truth.Create(r.ctx, r.document(append(edits, r.kind.spec)...), metav1.CreateOptions{FieldManager: "other"})
-	must(r.t, err)
-	r.look()
-	obj := r.object()
-	must(r.t, r.c.Get(r.ctx, client.ObjectKeyFromObject(obj), obj))
-	return obj
-}
-
-// listed records a list: its own fields, and how each item differs from its stored object.
-func (r *verbRun) listed(name string, list client.ObjectList, err error) {
-	fields := wholeFields(r.t, list)
-	delete(fields, "items")
-	seen := verdict(err) + " " + wholeDifferences(nil, fields)
-	must(r.t, meta.EachListItem(list, func(item runtime.Object) error {
-		name := item.(client.Object).GetName()
-		stored, err := r.truth.Get(r.ctx, name, metav1.GetOptions{})
-		if err == nil {
-			seen += ", " + name + " " + wholeDifferences(wholeFields(r.t, stored), wholeFields(r.t, item))
-		}
-		return err
-	}))
-	r.o.note(name, seen)
-}
-
-// patches runs the plain cases of a patch that is computed from two objects.
-func (r *verbRun) patches(from func(client.Object) client.Patch) {
-	obj := r.seed(verbLabel)
-	patch := func(name string, change func(), opts ...client.PatchOption) {
-		before := obj.DeepCopyObject().(client.Object)
-		change()
-		r.step(name, obj, r.c.Patch(r.ctx, obj, from(before), opts...))
-	}
-	patch("unchanged", func() {})
-	patch("changed", func() { r.edit(obj, verbFinalizer, r.kind.otherSpec) })
-	patch("second call", func() { obj.SetLabels(nil) })
-	patch("dry run", func() { r.edit(obj, verbLabel) }, client.DryRunAll)
-}
-
-// applies runs the plain cases of an apply. apply sends a document, and returns what has got the response.
-func (r *verbRun) applies(apply func(doc *unstructured.Unstructured, status bool, opts client.ApplyOptions) (any, error)) {
-	step := func(name string, status bool, opts client.ApplyOptions, edits ...string) {
-		caller, err := apply(r.document(edits...), status, opts)
-		r.step(name, caller, err)
-	}
-	step("dry run", false, client.ApplyOptions{DryRun: []string{metav1.DryRunAll}}, r.kind.spec)
-	step("new", false, client.ApplyOptions{}, r.kind.spec, verbLabel)
-	step("unchanged", false, client.ApplyOptions{}, r.kind.spec, verbLabel)
-	step("changed", false, client.ApplyOptions{}, r.kind.otherSpec)
-	step("another owner", false, client.ApplyOptions{FieldManager: "other"}, r.kind.spec)
-	step("by force", false, client.ApplyOptions{FieldManager: "other", Force: new(true)}, r.kind.spec)
-	step("status", true, client.ApplyOptions{}, r.kind.status)
-	step("empty", false, client.ApplyOptions{FieldManager: "third"})
-}
+// These cases call each verb of the client on a real API server, with controller-runtime and with
+// Wherry. Each runs for a built-in and a custom kind as typed, unstructured and metadata-only
+// objects.
+//
+// f.expectCall takes a label, the caller's object, the error of the call, and the expected result.
+// It also records every field of that object and of the stored one, which must match outcomes.json.
 
 const (
-	verbLabel     = `{"metadata":{"labels":{"l":"1"}}}`
-	verbFinalizer = `{"metadata":{"finalizers":["example.com/f"]}}`
+	labelJSON     = `{"metadata":{"labels":{"l":"1"}}}`
+	finalizerJSON = `{"metadata":{"finalizers":["example.com/f"]}}`
 )
 
-func verbRaw(text string) client.Patch { return client.RawPatch(types.MergePatchType, []byte(text)) }
-
-// verbTable has the plain cases of each verb.
-var verbTable = map[string]func(r *verbRun){
-	"get": func(r *verbRun) {
-		obj := r.object()
-		key := client.ObjectKeyFromObject(obj)
-		r.step("absent", obj, r.c.Get(r.ctx, key, obj))
-		r.seed()
-		r.step("present", obj, r.c.Get(r.ctx, key, obj))
-		r.step("second call", obj, r.c.Get(r.ctx, key, r.edit(obj, verbLabel, r.kind.status)))
-	},
-	"list": func(r *verbRun) {
-		list, in := r.list(), client.InNamespace(r.ns)
-		r.listed("empty", list, r.c.List(r.ctx, list, in))
-		r.seed(verbLabel)
-		_, err := r.truth.Create(r.ctx, r.document(`{"metadata":{"name":"b"}}`), metav1.CreateOptions{FieldManager: "other"})
-		must(r.t, err)
-		r.listed("by label", list, r.c.List(r.ctx, list, in, client.MatchingLabels{"l": "1"}))
-		r.listed("first page", list, r.c.List(r.ctx, list, in, client.Limit(1)))
-		r.listed("last page", list, r.c.List(r.ctx, list, in, client.Limit(1), client.Continue(list.GetContinue())))
-		r.listed("no match", list, r.c.List(r.ctx, list, in, client.MatchingFields{"metadata.name": "c"}))
-	},
-	"create": func(r *verbRun) {
-		obj := r.object()
-		r.step("empty, dry run", obj, r.c.Create(r.ctx, obj, client.DryRunAll))
-		obj = r.object(r.kind.spec, r.kind.status)
-		r.step("new", obj, r.c.Create(r.ctx, obj))
-		obj = r.object(verbLabel)
-		r.step("second call", obj, r.c.Create(r.ctx, obj))
-	},
-	"update": func(r *verbRun) {
-		obj := r.seed()
-		version := obj.GetResourceVersion()
-		r.step("unchanged", obj, r.c.Update(r.ctx, obj))
-		r.step("changed", obj, r.c.Update(r.ctx, r.edit(obj, r.kind.otherSpec, r.kind.status)))
-		r.step("dry run", obj, r.c.Update(r.ctx, r.edit(obj, verbLabel), client.DryRunAll))
-		r.step("second call", obj, r.c.Update(r.ctx, obj))
-		current := obj.GetResourceVersion()
-		obj.SetResourceVersion(version)
-		r.step("old version", obj, r.c.Update(r.ctx, obj))
-		obj = r.object()
-		obj.SetResourceVersion(current)
-		r.step("empty", obj, r.c.Update(r.ctx, obj))
-	},
-	"merge patch": func(r *verbRun) { r.patches(client.MergeFrom) },
-	"strategic patch": func(r *verbRun) {
-		r.patches(func(from client.Object) client.Patch { return client.StrategicMergeFrom(from) })
-	},
-	"raw patch": func(r *verbRun) {
-		obj := r.object()
-		r.step("absent", obj, r.c.Patch(r.ctx, obj, verbRaw(verbLabel)))
-		r.seed()
-		r.step("empty", obj, r.c.Patch(r.ctx, obj, verbRaw(`{}`)))
-		r.step("changed", obj, r.c.Patch(r.ctx, obj, verbRaw(r.kind.otherSpec)))
-		r.step("JSON patch", obj, r.c.Patch(r.ctx, obj, client.RawPatch(types.JSONPatchType, []byte(`[{"op":"remove","path":"/spec"}]`))))
-		r.step("whole object", obj, r.c.Patch(r.ctx, r.edit(obj, verbLabel), client.Merge))
-	},
-	"apply as a patch": func(r *verbRun) {
-		r.applies(func(doc *unstructured.Unstructured, status bool, opts client.ApplyOptions) (any, error) {
-			data, err := doc.MarshalJSON()
-			must(r.t, err)
-			obj, patch := r.object(), client.RawPatch(types.ApplyPatchType, data)
-			options := client.PatchOptions{DryRun: opts.DryRun, Force: opts.Force, FieldManager: opts.FieldManager}
-			if status {
-				return obj, r.c.Status().Patch(r.ctx, obj, patch, &client.SubResourcePatchOptions{PatchOptions: options})
-			}
-			return obj, r.c.Patch(r.ctx, obj, patch, &options)
-		})
-	},
-	"update the status": func(r *verbRun) {
-		obj := r.seed()
-		r.step("unchanged", obj, r.c.Status().Update(r.ctx, obj))
-		r.step("dry run", obj, r.c.Status().Update(r.ctx, r.edit(obj, r.kind.status), client.DryRunAll))
-		r.step("changed", obj, r.c.Status().Update(r.ctx, r.edit(obj, r.kind.otherSpec)))
-		r.step("second call", obj, r.c.Status().Update(r.ctx, obj))
-	},
-	"patch the status": func(r *verbRun) {
-		obj := r.seed()
-		before := obj.DeepCopyObject().(client.Object)
-		r.step("unchanged", obj, r.c.Status().Patch(r.ctx, obj, client.MergeFrom(before)))
-		r.step("dry run", obj, r.c.Status().Patch(r.ctx, obj, verbRaw(r.kind.status), client.DryRunAll))
-		r.step("changed", obj, r.c.Status().Patch(r.ctx, r.edit(obj, r.kind.otherSpec), client.MergeFrom(before)))
-		r.step("second call", obj, r.c.Status().Patch(r.ctx, obj, verbRaw(r.kind.status)))
-	},
-	"delete": func(r *verbRun) {
-		obj := r.seed(verbFinalizer)
-		r.step("dry run", obj, r.c.Delete(r.ctx, obj, client.DryRunAll))
-		r.step("with a finalizer", obj, r.c.Delete(r.ctx, obj))
-		r.step("second call", obj, r.c.Delete(r.ctx, obj))
-		r.step("last finalizer", obj, r.c.Patch(r.ctx, obj, verbRaw(`{"metadata":{"finalizers":null}}`)))
-		r.step("absent", obj, r.c.Delete(r.ctx, obj))
-		obj = r.seed()
-		r.step("at once", obj, r.c.Delete(r.ctx, obj))
-	},
-	"delete all of": func(r *verbRun) {
-		obj, in := r.seed(verbLabel), client.InNamespace(r.ns)
-		r.step("no match", obj, r.c.DeleteAllOf(r.ctx, obj, in, client.MatchingLabels{"l": "2"}))
-		r.step("dry run", obj, r.c.DeleteAllOf(r.ctx, obj, in, client.DryRunAll))
-		r.step("match", obj, r.c.DeleteAllOf(r.ctx, obj, in, client.MatchingLabels{"l": "1"}))
-		r.step("second call", obj, r.c.DeleteAllOf(r.ctx, obj, in))
-	},
-	"watch": func(r *verbRun) {
-		events, err := r.c.Watch(r.ctx, r.list(), client.InNamespace(r.ns), &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: "0"}})
-		must(r.t, err)
-		defer events.Stop()
-		next := func() {
-			select {
-			case e := <-events.ResultChan():
-				r.step(fmt.Sprintf("%s %T", e.Type, e.Object), e.Object, nil)
-			case <-time.After(timeout):
-				r.t.Fatal("no event")
-			}
-		}
-		obj := r.seed()
-		next()
-		must(r.t, r.c.Patch(r.ctx, obj, verbRaw(verbLabel)))
-		next()
-		must(r.t, r.c.Delete(r.ctx, obj))
-		next()
-	},
-}
-
-// verbDifferences quotes compat/differences.md for the cases in which the libraries differ.
-var verbDifferences = map[string]string{
-	"watch (metadata)":         "the objects of a metadata watch have their kind",
-	"watch (custom, metadata)": "the objects of a metadata watch have their kind",
-}
-
-// verbCases runs each verb in each form through the API server, and compares whole objects.
 func verbCases() (cases []testCase) {
-	add := func(verb string, s verbSubject, run func(*verbRun)) {
-		name := verb + " (" + s.name + ")"
-		cases = append(cases, testCase{"client", "whole objects: " + name, verbDifferences[name], func(t *testing.T, o *outcome) {
-			if tried(func() { run(newVerbRun(t, o, s)) }) != "ok" {
-				t.Error("panic after: ", o)
-			}
-		}})
+	verbs := map[string]func(*verbFixture){
+		"get":               checkGet,
+		"list":              checkList,
+		"create":            checkCreate,
+		"update":            checkUpdate,
+		"merge patch":       checkMergePatch,
+		"strategic patch":   checkStrategicPatch,
+		"raw patch":         checkRawPatch,
+		"apply":             func(f *verbFixture) { checkApply(f, f.applyAsConfiguration) },
+		"apply as a patch":  func(f *verbFixture) { checkApply(f, f.applyAsPatch) },
+		"update the status": checkStatusUpdate,
+		"patch the status":  checkStatusPatch,
+		"delete":            checkDelete,
+		"delete all of":     checkDeleteAllOf,
+		"watch":             checkWatch,
 	}
-	for _, s := range verbSubjects() {
-		for verb, run := range verbTable {
-			add(verb, s, run)
-		}
-		if slices.Contains([]string{"typed", "unstructured", "custom, unstructured", "embeds *Unstructured"}, s.name) {
-			add("apply", s, func(r *verbRun) { r.applies(r.applyConfiguration) })
+	for _, rep := range representations() {
+		for verb, check := range verbs {
+			if verb == "apply" && !rep.canApply {
+				continue
+			}
+			c := testCase{area: "client", name: fmt.Sprintf("whole objects: %s (%s)", verb, rep.name)}
+			c.run = func(t *testing.T, o *outcome) {
+				if tried(func() { check(newVerbFixture(t, o, rep)) }) == "panic" {
+					t.Error("panic after: ", o)
+				}
+			}
+			if verb == "watch" && rep.metadataOnly { // the only difference between the libraries
+				c.why = "the objects of a metadata watch have their kind"
+			}
+			cases = append(cases, c)
 		}
 	}
 	return cases
 }
 
-// applyConfiguration applies a document as an apply configuration of the subject's form.
-func (r *verbRun) applyConfiguration(doc *unstructured.Unstructured, status bool, opts client.ApplyOptions) (any, error) {
-	config := client.ApplyConfigurationFromUnstructured(doc)
-	switch r.object().(type) {
+// checkGet checks that a read replaces all of the caller's object, including local changes.
+func checkGet(f *verbFixture) {
+	obj, key := f.newObject(), objectKey(f.ns, "a")
+	f.expectCall("absent", obj, f.client.Get(f.ctx, key, obj), failsNotFound)
+
+	f.createAndGet()
+	f.expectCall("present", obj, f.client.Get(f.ctx, key, obj), storedUnchanged)
+
+	f.mergeJSON(obj, labelJSON, f.kind.status)
+	f.expectCall("second call", obj, f.client.Get(f.ctx, key, obj), storedUnchanged)
+}
+
+// checkList reuses one list, so each call must replace the items and the token of the last.
+func checkList(f *verbFixture) {
+	list, inNamespace := f.newList(), client.InNamespace(f.ns)
+	f.expectList("empty", list, f.client.List(f.ctx, list, inNamespace), "[]")
+
+	f.createAndGet(labelJSON)
+	unlabeled := f.newUnstructured(`{"metadata":{"name":"b"}}`)
+	_, err := f.direct.Create(f.ctx, unlabeled, metav1.CreateOptions{FieldManager: "other"})
+	must(f.t, err)
+
+	err = f.client.List(f.ctx, list, inNamespace, client.MatchingLabels{"l": "1"})
+	f.expectList("by label", list, err, "[a]")
+
+	err = f.client.List(f.ctx, list, inNamespace, client.Limit(1))
+	f.expectList("first page", list, err, "[a]")
+	err = f.client.List(f.ctx, list, inNamespace, client.Limit(1), client.Continue(list.GetContinue()))
+	f.expectList("last page", list, err, "[b]")
+
+	err = f.client.List(f.ctx, list, inNamespace, client.MatchingFields{"metadata.name": "c"})
+	f.expectList("no match", list, err, "[]")
+}
+
+// expectFullWrite is expectCall for Create and Update, which refuse metadata-only objects.
+func (f *verbFixture) expectFullWrite(label string, obj client.Object, err error, want callResult) {
+	f.t.Helper()
+	if f.metadataOnly {
+		want = failsInClient
+	}
+	f.expectCall(label, obj, err, want)
+}
+
+func checkCreate(f *verbFixture) {
+	obj := f.newObject()
+	f.expectFullWrite("empty, dry run", obj, f.client.Create(f.ctx, obj, client.DryRunAll), storedAbsent)
+
+	obj = f.newObject(f.kind.spec, f.kind.status) // the server drops the status
+	f.expectFullWrite("new", obj, f.client.Create(f.ctx, obj), storedChanged)
+
+	obj = f.newObject(labelJSON)
+	f.expectFullWrite("second call", obj, f.client.Create(f.ctx, obj), failsAlreadyExists)
+}
+
+func checkUpdate(f *verbFixture) {
+	obj := f.createAndGet()
+	firstVersion := obj.GetResourceVersion()
+	f.expectFullWrite("unchanged", obj, f.client.Update(f.ctx, obj), storedUnchanged)
+
+	f.mergeJSON(obj, f.kind.otherSpec, f.kind.status) // the server drops the status
+	f.expectFullWrite("changed", obj, f.client.Update(f.ctx, obj), storedChanged)
+
+	f.mergeJSON(obj, labelJSON)
+	f.expectFullWrite("dry run", obj, f.client.Update(f.ctx, obj, client.DryRunAll), storedUnchanged)
+	f.expectFullWrite("second call", obj, f.client.Update(f.ctx, obj), storedChanged)
+
+	currentVersion := obj.GetResourceVersion()
+	obj.SetResourceVersion(firstVersion)
+	f.expectFullWrite("old version", obj, f.client.Update(f.ctx, obj), failsConflict)
+
+	obj = f.newObject() // removes the spec and the label
+	obj.SetResourceVersion(currentVersion)
+	f.expectFullWrite("empty", obj, f.client.Update(f.ctx, obj), storedChanged)
+}
+
+func checkMergePatch(f *verbFixture) {
+	checkComputedPatch(f, client.MergeFrom, acceptedPatches)
+}
+
+func checkStrategicPatch(f *verbFixture) {
+	want := acceptedPatches
+	if f.kind == customKind { // the server supports this type of patch only for built-in kinds
+		want = patchResults{empty: failsMediaType, change: failsMediaType, dryRun: failsMediaType}
+	}
+	if _, ok := f.newObject().(runtime.Unstructured); ok { // no struct tags say how to merge a change
+		want.change, want.dryRun = failsInClient, failsInClient
+	}
+	checkComputedPatch(f, func(from client.Object) client.Patch { return client.StrategicMergeFrom(from) }, want)
+}
+
+type patchResults struct{ empty, change, dryRun callResult }
+
+var acceptedPatches = patchResults{empty: storedUnchanged, change: storedChanged, dryRun: storedUnchanged}
+
+// checkComputedPatch checks a patch that is the difference between two objects.
+func checkComputedPatch(f *verbFixture, patchFrom func(client.Object) client.Patch, want patchResults) {
+	obj := f.createAndGet(labelJSON)
+	expectPatch := func(label string, change func(), want callResult, opts ...client.PatchOption) {
+		before := obj.DeepCopyObject().(client.Object)
+		change()
+		f.expectCall(label, obj, f.client.Patch(f.ctx, obj, patchFrom(before), opts...), want)
+	}
+
+	expectPatch("unchanged", func() {}, want.empty)
+	expectPatch("changed", func() { f.mergeJSON(obj, finalizerJSON, f.kind.otherSpec) }, want.change)
+	expectPatch("second call", func() { obj.SetLabels(nil) }, want.change)
+	expectPatch("dry run", func() { f.mergeJSON(obj, labelJSON) }, want.dryRun, client.DryRunAll)
+}
+
+func checkRawPatch(f *verbFixture) {
+	obj := f.newObject()
+	f.expectCall("absent", obj, f.client.Patch(f.ctx, obj, mergePatch(labelJSON)), failsNotFound)
+
+	f.createAndGet()
+	f.expectCall("empty", obj, f.client.Patch(f.ctx, obj, mergePatch(`{}`)), storedUnchanged)
+	f.expectCall("changed", obj, f.client.Patch(f.ctx, obj, mergePatch(f.kind.otherSpec)), storedChanged)
+
+	removeSpec := client.RawPatch(types.JSONPatchType, []byte(`[{"op":"remove","path":"/spec"}]`))
+	f.expectCall("JSON patch", obj, f.client.Patch(f.ctx, obj, removeSpec), storedChanged)
+
+	f.mergeJSON(obj, labelJSON)
+	f.expectCall("whole object", obj, f.client.Patch(f.ctx, obj, client.Merge), storedChanged)
+}
+
+// applyStep is one server-side apply. The field owner is "me" unless opts has another.
+type applyStep struct {
+	label    string
+	send     []string // JSON fragments
+	toStatus bool
+	opts     client.ApplyOptions
+	want     callResult
+}
+
+// checkApply runs a series of applies on one object. apply returns the value that has received the
+// response.
+func checkApply(f *verbFixture, apply func(applyStep) (any, error)) {
+	dryRun := client.ApplyOptions{DryRun: []string{metav1.DryRunAll}}
+	asOther := client.ApplyOptions{FieldManager: "other"}
+	forceAsOther := client.ApplyOptions{FieldManager: "other", Force: new(true)}
+	for _, step := range []applyStep{
+		{label: "dry run", send: []string{f.kind.spec}, opts: dryRun, want: storedAbsent},
+		{label: "new", send: []string{f.kind.spec, labelJSON}, want: storedChanged},
+		{label: "unchanged", send: []string{f.kind.spec, labelJSON}, want: storedUnchanged},
+		{label: "changed", send: []string{f.kind.otherSpec}, want: storedChanged},
+		{label: "another owner", send: []string{f.kind.spec}, opts: asOther, want: failsConflict},
+		{label: "by force", send: []string{f.kind.spec}, opts: forceAsOther, want: storedChanged},
+		{label: "status", send: []string{f.kind.status}, toStatus: true, want: storedChanged},
+		{label: "empty", opts: client.ApplyOptions{FieldManager: "third"}, want: storedUnchanged},
+	} {
+		response, err := apply(step)
+		f.expectCall(step.label, response, err, step.want)
+	}
+}
+
+// applyAsPatch sends a step with Patch.
+func (f *verbFixture) applyAsPatch(step applyStep) (any, error) {
+	data, err := f.newUnstructured(step.send...).MarshalJSON()
+	must(f.t, err)
+	obj, patch := f.newObject(), client.RawPatch(types.ApplyPatchType, data)
+	opts := client.PatchOptions{DryRun: step.opts.DryRun, Force: step.opts.Force, FieldManager: step.opts.FieldManager}
+
+	if step.toStatus {
+		return obj, f.client.Status().Patch(f.ctx, obj, patch, &client.SubResourcePatchOptions{PatchOptions: opts})
+	}
+	return obj, f.client.Patch(f.ctx, obj, patch, &opts)
+}
+
+// applyAsConfiguration sends a step with Apply, in the type that corresponds to the fixture's
+// objects.
+func (f *verbFixture) applyAsConfiguration(step applyStep) (any, error) {
+	manifest := f.newUnstructured(step.send...)
+	config := client.ApplyConfigurationFromUnstructured(manifest)
+	switch f.newObject().(type) {
 	case *corev1.ResourceQuota:
 		config = &coreapply.ResourceQuotaApplyConfiguration{}
-		must(r.t, runtime.DefaultUnstructuredConverter.FromUnstructured(doc.Object, config))
-	case *verbByPointer:
-		config = &verbByPointer{doc, "kept"}
+		must(f.t, runtime.DefaultUnstructuredConverter.FromUnstructured(manifest.Object, config))
+	case *pointerWrapper:
+		config = &pointerWrapper{Unstructured: manifest, own: "kept"}
 	}
-	if status {
-		return config, r.c.Status().Apply(r.ctx, config, &client.SubResourceApplyOptions{ApplyOptions: opts})
+
+	if step.toStatus {
+		return config, f.client.Status().Apply(f.ctx, config, &client.SubResourceApplyOptions{ApplyOptions: step.opts})
 	}
-	return config, r.c.Apply(r.ctx, config, &opts)
+	return config, f.client.Apply(f.ctx, config, &step.opts)
+}
+
+func checkStatusUpdate(f *verbFixture) {
+	obj := f.createAndGet()
+	f.expectFullWrite("unchanged", obj, f.client.Status().Update(f.ctx, obj), storedUnchanged)
+
+	f.mergeJSON(obj, f.kind.status)
+	f.expectFullWrite("dry run", obj, f.client.Status().Update(f.ctx, obj, client.DryRunAll), storedUnchanged)
+
+	f.mergeJSON(obj, f.kind.otherSpec) // the server stores the status, and ignores this
+	f.expectFullWrite("changed", obj, f.client.Status().Update(f.ctx, obj), storedChanged)
+	f.expectFullWrite("second call", obj, f.client.Status().Update(f.ctx, obj), storedUnchanged)
+}
+
+func checkStatusPatch(f *verbFixture) {
+	obj := f.createAndGet()
+	computed := client.MergeFrom(obj.DeepCopyObject().(client.Object))
+	raw := mergePatch(f.kind.status)
+	f.expectCall("unchanged", obj, f.client.Status().Patch(f.ctx, obj, computed), storedUnchanged)
+	f.expectCall("dry run", obj, f.client.Status().Patch(f.ctx, obj, raw, client.DryRunAll), storedUnchanged)
+
+	// The dry run has left the new status in obj, so the computed patch stores it. A metadata-only
+	// object cannot hold a status, so there it is the raw patch.
+	wantComputed, wantRaw := storedChanged, storedUnchanged
+	if f.metadataOnly {
+		wantComputed, wantRaw = storedUnchanged, storedChanged
+	}
+	f.mergeJSON(obj, f.kind.otherSpec) // the server ignores this
+	f.expectCall("changed", obj, f.client.Status().Patch(f.ctx, obj, computed), wantComputed)
+	f.expectCall("second call", obj, f.client.Status().Patch(f.ctx, obj, raw), wantRaw)
+}
+
+// checkDelete deletes an object with a finalizer, and then one without.
+func checkDelete(f *verbFixture) {
+	obj := f.createAndGet(finalizerJSON)
+	f.expectCall("dry run", obj, f.client.Delete(f.ctx, obj, client.DryRunAll), storedUnchanged)
+	f.expectCall("with a finalizer", obj, f.client.Delete(f.ctx, obj), storedChanged)
+	f.expectCall("second call", obj, f.client.Delete(f.ctx, obj), storedUnchanged)
+
+	removeFinalizers := mergePatch(`{"metadata":{"finalizers":null}}`)
+	f.expectCall("last finalizer", obj, f.client.Patch(f.ctx, obj, removeFinalizers), storedAbsent)
+	f.expectCall("absent", obj, f.client.Delete(f.ctx, obj), failsNotFound)
+
+	obj = f.createAndGet()
+	f.expectCall("at once", obj, f.client.Delete(f.ctx, obj), storedAbsent)
+}
+
+func checkDeleteAllOf(f *verbFixture) {
+	obj, inNamespace := f.createAndGet(labelJSON), client.InNamespace(f.ns)
+	itsLabel, otherLabel := client.MatchingLabels{"l": "1"}, client.MatchingLabels{"l": "2"}
+
+	f.expectCall("no match", obj, f.client.DeleteAllOf(f.ctx, obj, inNamespace, otherLabel), storedUnchanged)
+	f.expectCall("dry run", obj, f.client.DeleteAllOf(f.ctx, obj, inNamespace, client.DryRunAll), storedUnchanged)
+	f.expectCall("match", obj, f.client.DeleteAllOf(f.ctx, obj, inNamespace, itsLabel), storedAbsent)
+	f.expectCall("second call", obj, f.client.DeleteAllOf(f.ctx, obj, inNamespace), storedAbsent)
+}
+
+// checkWatch checks that each write causes one event, and records its object and Go type.
+func checkWatch(f *verbFixture) {
+	fromAnyVersion := &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: "0"}}
+	events, err := f.client.Watch(f.ctx, f.newList(), client.InNamespace(f.ns), fromAnyVersion)
+	must(f.t, err)
+	defer events.Stop()
+	expectEvent := func(wantType watch.EventType, want callResult) {
+		select {
+		case got := <-events.ResultChan():
+			if got.Type != wantType {
+				f.t.Errorf("got the event %s, want %s", got.Type, wantType)
+			}
+			f.expectCall(fmt.Sprintf("%s %T", got.Type, got.Object), got.Object, nil, want)
+		case <-time.After(timeout):
+			f.t.Fatalf("got no event, want %s", wantType)
+		}
+	}
+
+	obj := f.createAndGet()
+	expectEvent(watch.Added, storedUnchanged) // since createAndGet
+
+	must(f.t, f.client.Patch(f.ctx, obj, mergePatch(labelJSON)))
+	expectEvent(watch.Modified, storedChanged)
+
+	must(f.t, f.client.Delete(f.ctx, obj))
+	expectEvent(watch.Deleted, storedAbsent)
 }

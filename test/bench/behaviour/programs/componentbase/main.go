@@ -1,7 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command componentbase is an operator that gives client-go's hooks to component-base. It prints which registry has which metrics.
+// Command componentbase imports both the library under test and component-base's metrics, which
+// compete for client-go's metrics hooks. It sends a request, uses two queues, and prints which
+// registry has counted what. guest_cases_test.go runs it and checks the output.
 package main
 
 import (
@@ -26,28 +28,37 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+
+	// These two report through client-go's hooks.
 	err = mgr.GetAPIReader().List(context.Background(), &corev1.NamespaceList{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[string]{Name: "own"}).Add("a")
+
+	// This is the library's own queue, as a controller uses it.
 	priorityqueue.New[string]("controller").Add("a")
-	fmt.Printf("component-base's has %v, the library's has %v", contents(legacyregistry.DefaultGatherer), contents(metrics.Registry))
+
+	fmt.Printf("component-base's has %v, the library's has %v",
+		countedBy(legacyregistry.DefaultGatherer), countedBy(metrics.Registry))
 }
 
-// contents returns the queues that the registry counts, and "requests" if it counts those.
-func contents(registry prometheus.Gatherer) (found []string) {
+// countedBy returns "queue NAME" for each queue that has metrics in the registry, and "requests" if
+// API requests have.
+func countedBy(registry prometheus.Gatherer) (found []string) {
 	families, err := registry.Gather()
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	for _, family := range families {
 		switch family.GetName() {
 		case "rest_client_requests_total":
 			found = append(found, "requests")
 		case "workqueue_adds_total":
 			for _, series := range family.Metric {
-				found = append(found, "queue "+series.Label[0].GetValue())
+				queueName := series.Label[0].GetValue()
+				found = append(found, "queue "+queueName)
 			}
 		}
 	}

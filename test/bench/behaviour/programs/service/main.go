@@ -1,8 +1,17 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command service has a cluster, a work queue of client-go and no controller. Its argument says what it does with metrics, and it prints
-// the result.
+// Command service shows who gets client-go's metrics in a program without a controller. It creates
+// a cluster, sends a request, and adds to a work queue of client-go. guest_cases_test.go runs it
+// and checks the output. The argument selects what else it does and reports:
+//
+//	provider       sets its own provider of queue metrics before it creates the cluster
+//	late-provider  sets that provider afterwards
+//	register       registers its own hook for request metrics
+//	queue          looks for queue metrics in the library's registry
+//	requests       looks for request metrics there
+//	gatherers      serves that registry together with Prometheus' default one
+//	continue       does the same with ContinueOnError
 package main
 
 import (
@@ -25,45 +34,55 @@ import (
 )
 
 func main() {
-	var own hooks
-	switch os.Args[1] {
+	mode := os.Args[1]
+	var own recordingHooks
+	switch mode {
 	case "provider":
 		workqueue.SetProvider(&own)
 	case "register":
 		clientmetrics.Register(clientmetrics.RegisterOpts{RequestResult: &own})
 	}
+
 	c, err := cluster.New(config.GetConfigOrDie())
 	if err != nil {
 		log.Fatal(err)
 	}
-	if os.Args[1] == "late-provider" {
+	if mode == "late-provider" {
 		workqueue.SetProvider(&own)
 	}
+
 	err = c.GetAPIReader().List(context.Background(), &corev1.NamespaceList{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[string]{Name: "own"}).Add("a")
 
+	report(mode, &own)
+}
+
+// report prints the result of a mode.
+func report(mode string, own *recordingHooks) {
+	libraryOnly := promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{})
 	both := prometheus.Gatherers{prometheus.DefaultGatherer, metrics.Registry}
-	switch os.Args[1] {
+	switch mode {
 	case "provider", "late-provider":
-		fmt.Print("its provider is used: ", own.queue)
+		fmt.Print("its provider is used: ", own.sawQueue)
 	case "register":
-		fmt.Print("its hook is called: ", own.request)
+		fmt.Print("its hook is called: ", own.sawRequest)
 	case "queue":
-		fmt.Print(scrape(promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}), "workqueue_adds_total"))
+		fmt.Print(scrape(libraryOnly, "workqueue_adds_total"))
 	case "requests":
-		fmt.Print(scrape(promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}), "rest_client_requests_total"))
+		fmt.Print(scrape(libraryOnly, "rest_client_requests_total"))
 	case "gatherers":
-		fmt.Print(scrape(promhttp.HandlerFor(both, promhttp.HandlerOpts{}), "go_goroutines", "rest_client_requests_total"))
+		handler := promhttp.HandlerFor(both, promhttp.HandlerOpts{})
+		fmt.Print(scrape(handler, "go_goroutines", "rest_client_requests_total"))
 	case "continue":
 		handler := promhttp.HandlerFor(both, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError})
 		fmt.Print(scrape(handler, "go_goroutines", "rest_client_requests_total"))
 	}
 }
 
-// scrape returns the status of the metrics page, and those of the metrics that it has.
+// scrape requests the metrics page, and returns its status and which of the names are on it.
 func scrape(handler http.Handler, names ...string) string {
 	page := httptest.NewRecorder()
 	handler.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
@@ -76,29 +95,32 @@ func scrape(handler http.Handler, names ...string) string {
 	return fmt.Sprint("status ", page.Code, " with ", found)
 }
 
-// hooks notes which of client-go's hooks have reached it.
-type hooks struct{ queue, request bool }
+// recordingHooks is a workqueue.MetricsProvider and a hook for the results of requests. It records
+// whether client-go has used it as either.
+type recordingHooks struct{ sawQueue, sawRequest bool }
 
-func (h *hooks) Increment(context.Context, string, string, string) { h.request = true }
+func (h *recordingHooks) Increment(context.Context, string, string, string) { h.sawRequest = true }
 
-func (h *hooks) NewAddsMetric(string) workqueue.CounterMetric {
-	h.queue = true
-	return unused{}
+func (h *recordingHooks) NewAddsMetric(string) workqueue.CounterMetric {
+	h.sawQueue = true
+	return noopMetric{}
 }
 
-func (*hooks) NewDepthMetric(string) workqueue.GaugeMetric                         { return unused{} }
-func (*hooks) NewLatencyMetric(string) workqueue.HistogramMetric                   { return unused{} }
-func (*hooks) NewWorkDurationMetric(string) workqueue.HistogramMetric              { return unused{} }
-func (*hooks) NewRetriesMetric(string) workqueue.CounterMetric                     { return unused{} }
-func (*hooks) NewUnfinishedWorkSecondsMetric(string) workqueue.SettableGaugeMetric { return unused{} }
-func (*hooks) NewLongestRunningProcessorSecondsMetric(string) workqueue.SettableGaugeMetric {
-	return unused{}
+func (*recordingHooks) NewDepthMetric(string) workqueue.GaugeMetric            { return noopMetric{} }
+func (*recordingHooks) NewLatencyMetric(string) workqueue.HistogramMetric      { return noopMetric{} }
+func (*recordingHooks) NewWorkDurationMetric(string) workqueue.HistogramMetric { return noopMetric{} }
+func (*recordingHooks) NewRetriesMetric(string) workqueue.CounterMetric        { return noopMetric{} }
+func (*recordingHooks) NewUnfinishedWorkSecondsMetric(string) workqueue.SettableGaugeMetric {
+	return noopMetric{}
+}
+func (*recordingHooks) NewLongestRunningProcessorSecondsMetric(string) workqueue.SettableGaugeMetric {
+	return noopMetric{}
 }
 
-// unused is a metric that nobody reads.
-type unused struct{}
+// noopMetric discards its values.
+type noopMetric struct{}
 
-func (unused) Inc()            {}
-func (unused) Dec()            {}
-func (unused) Set(float64)     {}
-func (unused) Observe(float64) {}
+func (noopMetric) Inc()            {}
+func (noopMetric) Dec()            {}
+func (noopMetric) Set(float64)     {}
+func (noopMetric) Observe(float64) {}
