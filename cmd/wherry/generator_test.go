@@ -10,7 +10,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// standInGenerator is the program that the scripts give to make generate. The real one takes seconds to load what an operator imports.
+// standInGenerator is the main function of "stand-in-gen". The scripts of TestScript run it instead of
+// controller-gen, which takes seconds to load an operator's imports.
 func standInGenerator() {
 	err := generateStandIns(".")
 	if err != nil {
@@ -36,23 +37,28 @@ spec:
 `
 )
 
-// generateStandIns writes roles, and a CRD for each kind with only the names of its versions and which of them is stored.
+// generateStandIns writes a minimal form of controller-gen's output for the project in dir: fixed
+// roles, and for each kind a CRD that only lists the versions and marks the storage version.
 func generateStandIns(dir string) error {
-	p, err := project.Open(dir)
+	proj, err := project.Open(dir)
 	if err != nil {
 		return err
 	}
-	p.Files.Write("config/rbac/role.yaml", []byte(standInRoles))
-	for _, kind := range p.Config.Kinds() {
-		stored, err := p.Stored(kind)
+	proj.Files.Write("config/rbac/role.yaml", []byte(standInRoles))
+
+	for _, kind := range proj.Config.Kinds() {
+		stored, err := proj.Stored(kind)
 		if err != nil {
 			return err
 		}
-		crd := fmt.Appendf(nil, standInCRD, stored.Plural, stored.QualifiedGroup())
-		for _, r := range p.Config.Versions(kind) {
-			crd = fmt.Appendf(crd, "  - {name: %s, storage: %t}\n", r.Version, r.Version == stored.Version)
+		group, plural := stored.QualifiedGroup(), stored.Plural
+
+		crd := fmt.Appendf(nil, standInCRD, plural, group)
+		for _, resource := range proj.Config.Versions(kind) {
+			isStorage := resource.Version == stored.Version
+			crd = fmt.Appendf(crd, "  - {name: %s, storage: %t}\n", resource.Version, isStorage)
 		}
-		p.Files.Write("config/crd/bases/"+stored.QualifiedGroup()+"_"+stored.Plural+".yaml", crd)
+		proj.Files.Write("config/crd/bases/"+group+"_"+plural+".yaml", crd)
 	}
-	return p.Files.Flush()
+	return proj.Files.Flush()
 }

@@ -5,7 +5,6 @@ package main
 
 import (
 	"encoding/base64"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,31 +13,42 @@ import (
 	"testing"
 )
 
+// A kubeconfig with the oidc auth provider works only if the command links client-go's plugin for it.
 func TestMigrateStorageLogsInWithOIDC(t *testing.T) {
-	var sent atomic.Value
+	var authorization atomic.Value
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		sent.Store(r.Header.Get("Authorization"))
+		authorization.Store(r.Header.Get("Authorization"))
 		http.NotFound(w, r)
 	}))
 	defer server.Close()
 
-	// The token is valid until the year 2286, so the issuer is not asked.
-	token := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"exp": 9999999999}`)) + ".c2ln"
-	file := filepath.Join(t.TempDir(), "kubeconfig")
-	err := os.WriteFile(file, fmt.Appendf(nil, `
-current-context: a
-contexts: [{name: a, context: {cluster: a, user: a}}]
-clusters: [{name: a, cluster: {server: %[1]q, insecure-skip-tls-verify: true}}]
-users: [{name: a, user: {auth-provider: {name: oidc, config: {idp-issuer-url: %[1]q, client-id: a, id-token: %q}}}}]
-`, server.URL, token), 0o600)
-	if err != nil {
+	// This JWT is valid until the year 2286, so the plugin does not ask the issuer for a new one.
+	encode := func(part string) string { return base64.RawURLEncoding.EncodeToString([]byte(part)) }
+	token := encode("{}") + "." + encode(`{"exp": 9999999999}`) + "." + encode("sig")
+	kubeconfig := `
+current-context: test
+contexts:
+- name: test
+  context: {cluster: test, user: test}
+clusters:
+- name: test
+  cluster: {server: "` + server.URL + `", insecure-skip-tls-verify: true}
+users:
+- name: test
+  user:
+    auth-provider:
+      name: oidc
+      config: {idp-issuer-url: "` + server.URL + `", client-id: test, id-token: "` + token + `"}
+`
+	path := filepath.Join(t.TempDir(), "kubeconfig")
+	if err := os.WriteFile(path, []byte(kubeconfig), 0o600); err != nil {
 		t.Fatal(err)
 	}
 
-	root := rootCommand(t.Output())
-	root.SetArgs([]string{"migrate-storage", "backups.example.com", "--kubeconfig", file})
-	err = root.ExecuteContext(t.Context())
-	if got, want := sent.Load(), "Bearer "+token; got != want {
-		t.Errorf("the server got the authorization %v, want %s; the command's error: %v", got, want, err)
+	// The command fails on the server's 404. Only its request matters here.
+	_, err := runWherry(t, "migrate-storage", "backups.example.com", "--kubeconfig", path)
+
+	if got, want := authorization.Load(), "Bearer "+token; got != want {
+		t.Errorf("Authorization = %v, want %s (the command returned: %v)", got, want, err)
 	}
 }

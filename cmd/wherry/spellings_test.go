@@ -21,49 +21,86 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// spellings save a project's files in other ways that mean the same. Each takes what it returns, too.
-var spellings = map[string]func(name, text string) string{
-	"plain": func(_, text string) string { return text },
-	"indented lists": inYAML(func(document *yaml.Node) string {
-		return encodeYAML(document, 4)
-	}),
-	"flow style": inYAML(func(document *yaml.Node) string {
-		var data yaml.Node
-		_ = data.Encode(decodeYAML(document)) // it came from YAML
-		for _, node := range append(data.Content, &data) {
-			node.Style |= yaml.FlowStyle
-		}
-		if data.Kind == yaml.SequenceNode { // kustomize takes a patch that begins with a bracket for JSON
-			data.Style = 0
-		}
-		return encodeYAML(&data, 2)
-	}),
-	"JSON": inYAML(func(document *yaml.Node) string {
-		text, _ := json.MarshalIndent(decodeYAML(document), "", "  ") // it came from YAML
-		return string(text) + "\n"
-	}),
-	"CRLF and BOM": func(_, text string) string {
-		return "\uFEFF" + strings.ReplaceAll(strings.ReplaceAll(strings.TrimPrefix(text, "\uFEFF"), "\r\n", "\n"), "\n", "\r\n")
-	},
-	"comments and empty documents": func(name, text string) string {
-		commented := inYAML(func(document *yaml.Node) string {
-			commentAll(document)
-			return encodeYAML(document, 2)
-		})(name, text)
-		if path.Ext(name) != ".yaml" || strings.Contains(name, "patch") { // kustomize wants a JSON patch alone in its file
-			return commented
-		}
-		return "# kind: None\n---\n" + commented + "---\n# the end, without a line feed"
-	},
+// A spelling reformats a file without changing its meaning. It must accept its own output.
+type spelling func(name, text string) string
+
+var spellings = map[string]spelling{
+	"plain":                        func(_, text string) string { return text },
+	"indented lists":               forEachDocument(withIndentedLists),
+	"flow style":                   forEachDocument(inFlowStyle),
+	"JSON":                         forEachDocument(asJSON),
+	"CRLF and BOM":                 withCRLFAndBOM,
+	"comments and empty documents": withCommentsAndEmptyDocuments,
 }
 
-func inYAML(spell func(document *yaml.Node) string) func(name, text string) string {
+// The commands edit a project correctly however its files are formatted.
+//
+// One case runs testdata/spellings.txt, and reformats the project with one spelling before each
+// command. At each step, kustomize must render the same manifests as for "plain". To add a case, add
+// a spelling. To repeat one, include "plain": -run 'TestSpellings/each/(plain|JSON)'.
+func TestSpellings(t *testing.T) {
+	var mutex sync.Mutex
+	rendered := map[string][]string{} // the manifests at each step, by spelling
+
+	t.Run("each", func(t *testing.T) { // returns when its parallel subtests have finished
+		for name, spell := range spellings {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				runSpellingScript(t, spell, func(manifests string) {
+					mutex.Lock()
+					defer mutex.Unlock()
+					rendered[name] = append(rendered[name], manifests)
+				})
+			})
+		}
+	})
+	if t.Failed() {
+		return
+	}
+
+	for name, steps := range rendered {
+		for i, want := range rendered["plain"] {
+			if got := steps[i]; got != want {
+				t.Fatalf("with %s, step %d renders:\n%s\nwant, as for plain:\n%s", name, i+1, got, want)
+			}
+		}
+	}
+}
+
+// runSpellingScript runs the script with two more commands. "respell" reformats the project, and
+// "rendered DIR..." passes the manifests of those directories to record.
+func runSpellingScript(t *testing.T, spell spelling, record func(manifests string)) {
+	params := scriptParams(t)
+	params.Files = []string{"testdata/spellings.txt"}
+	params.Cmds["respell"] = func(ts *testscript.TestScript, _ bool, _ []string) {
+		for _, name := range slices.Sorted(maps.Keys(readTree(ts))) {
+			if name == "PROJECT" || path.Ext(name) == ".go" || path.Ext(name) == ".yaml" {
+				text := spell(name, ts.ReadFile(name))
+				ts.Check(os.WriteFile(ts.MkAbs(name), []byte(text), 0o644))
+			}
+		}
+	}
+	params.Cmds["rendered"] = func(ts *testscript.TestScript, _ bool, dirs []string) {
+		manifests := ""
+		for _, dir := range dirs {
+			renderCommand(ts, false, []string{dir})
+			manifests += ts.ReadFile("stdout")
+		}
+		record(manifests)
+	}
+	testscript.Run(t, params)
+}
+
+// forEachDocument returns a spelling that formats each non-empty YAML document. It skips Go files.
+func forEachDocument(format func(document *yaml.Node) string) spelling {
 	return func(name, text string) string {
 		if path.Ext(name) == ".go" {
 			return text
 		}
+
 		var documents []string
-		for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+		decoder := yaml.NewDecoder(strings.NewReader(text))
+		for {
 			var document yaml.Node
 			err := decoder.Decode(&document)
 			if errors.Is(err, io.EOF) {
@@ -73,14 +110,74 @@ func inYAML(spell func(document *yaml.Node) string) func(name, text string) stri
 				panic(fmt.Sprintf("%s: %v\n%s", name, err, text))
 			}
 			if decodeYAML(&document) != nil {
-				documents = append(documents, spell(&document))
+				documents = append(documents, format(&document))
 			}
 		}
 	}
 }
 
+func withIndentedLists(document *yaml.Node) string { return encodeYAML(document, 4) }
+
+func inFlowStyle(document *yaml.Node) string {
+	var root yaml.Node
+	_ = root.Encode(decodeYAML(document)) // cannot fail for decoded YAML
+	for _, child := range root.Content {
+		child.Style |= yaml.FlowStyle
+	}
+	root.Style |= yaml.FlowStyle
+	if root.Kind == yaml.SequenceNode {
+		root.Style = 0 // kustomize would read a patch that begins with a bracket as JSON
+	}
+	return encodeYAML(&root, 2)
+}
+
+func asJSON(document *yaml.Node) string {
+	text, _ := json.MarshalIndent(decodeYAML(document), "", "  ") // cannot fail for a manifest
+	return string(text) + "\n"
+}
+
+func withCRLFAndBOM(_, text string) string {
+	const byteOrderMark = "\uFEFF"
+	plain := strings.ReplaceAll(strings.TrimPrefix(text, byteOrderMark), "\r\n", "\n")
+	return byteOrderMark + strings.ReplaceAll(plain, "\n", "\r\n")
+}
+
+func withCommentsAndEmptyDocuments(name, text string) string {
+	withComments := forEachDocument(func(document *yaml.Node) string {
+		addMisleadingComments(document)
+		return encodeYAML(document, 2)
+	})
+	text = withComments(name, text)
+
+	// kustomize requires a JSON patch to be the only document in its file.
+	if path.Ext(name) != ".yaml" || strings.Contains(name, "patch") {
+		return text
+	}
+	return "# kind: None\n---\n" + text + "---\n# the end, without a line feed"
+}
+
+// addMisleadingComments puts a comment that looks like YAML above each key and list item, and after
+// each scalar value.
+func addMisleadingComments(node *yaml.Node) {
+	if node.Style&yaml.FlowStyle != 0 {
+		return
+	}
+	for i, child := range node.Content {
+		isMapValue := node.Kind == yaml.MappingNode && i%2 == 1 // keys and values alternate
+		isListItem := node.Kind == yaml.SequenceNode
+		isScalar := child.Kind == yaml.ScalarNode && child.Value != ""
+		if !isMapValue && node.Kind != yaml.DocumentNode {
+			child.HeadComment = "# - name: größe"
+		}
+		if isScalar && (isMapValue || isListItem) {
+			child.LineComment = "# resources: [a, b]"
+		}
+		addMisleadingComments(child)
+	}
+}
+
 func decodeYAML(document *yaml.Node) (data any) {
-	_ = document.Decode(&data) // it was parsed
+	_ = document.Decode(&data) // the document has already been parsed
 	return data
 }
 
@@ -88,71 +185,8 @@ func encodeYAML(node *yaml.Node, indent int) string {
 	var text bytes.Buffer
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(indent)
-	err := errors.Join(encoder.Encode(node), encoder.Close())
-	if err != nil {
+	if err := errors.Join(encoder.Encode(node), encoder.Close()); err != nil {
 		panic(err)
 	}
 	return text.String()
-}
-
-// commentAll puts a comment that looks like YAML above each key and item, and one behind each value.
-func commentAll(node *yaml.Node) {
-	if node.Style&yaml.FlowStyle != 0 {
-		return
-	}
-	for i, child := range node.Content {
-		isValue := node.Kind == yaml.MappingNode && i%2 == 1
-		if !isValue && node.Kind != yaml.DocumentNode {
-			child.HeadComment = "# - name: größe"
-		}
-		if child.Kind == yaml.ScalarNode && child.Value != "" && (isValue || node.Kind == yaml.SequenceNode) {
-			child.LineComment = "# resources: [a, b]"
-		}
-		commentAll(child)
-	}
-}
-
-// TestSpellings runs each verb on projects that are saved in another way before each command. All must render the same manifests.
-func TestSpellings(t *testing.T) {
-	var mutex sync.Mutex
-	rendered := map[string][]string{}
-	t.Run("each", func(t *testing.T) {
-		for name, spell := range spellings {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				params := scriptParams(t)
-				params.Files = []string{"testdata/spellings.txt"}
-				params.Cmds["respell"] = func(ts *testscript.TestScript, _ bool, _ []string) { respell(ts, spell) }
-				params.Cmds["rendered"] = func(ts *testscript.TestScript, _ bool, folders []string) {
-					text := ""
-					for _, folder := range folders {
-						renderCommand(ts, false, []string{folder})
-						text += ts.ReadFile("stdout")
-					}
-					mutex.Lock()
-					defer mutex.Unlock()
-					rendered[name] = append(rendered[name], text)
-				}
-				testscript.Run(t, params)
-			})
-		}
-	})
-	if t.Failed() || rendered["plain"] == nil { // -run may have chosen another alone
-		return
-	}
-	for name, steps := range rendered {
-		for i, want := range rendered["plain"] {
-			if steps[i] != want {
-				t.Fatalf("with %s, step %d renders:\n%s\nand the plain project:\n%s", name, i+1, steps[i], want)
-			}
-		}
-	}
-}
-
-func respell(ts *testscript.TestScript, spell func(name, text string) string) {
-	for _, name := range slices.Sorted(maps.Keys(contents(ts))) {
-		if name == "PROJECT" || path.Ext(name) == ".go" || path.Ext(name) == ".yaml" {
-			ts.Check(os.WriteFile(ts.MkAbs(name), []byte(spell(name, ts.ReadFile(name))), 0o644))
-		}
-	}
 }

@@ -19,24 +19,36 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// mergeScaffold is the program merge-scaffold of the scripts, whose projects have no modules. test/release runs the whole command.
+// This file has the script commands for testing "wherry upgrade --scaffold"; see TestScript. That
+// upgrade is a three-way merge of the user's files, the current templates, and a base: the files as
+// they were generated, which the project keeps in a record.
+
+// mergeScaffold is the main function of "merge-scaffold [-generate]". It runs only the merge, because
+// the scripts' projects have no modules to upgrade. test/release runs the whole command.
 func mergeScaffold() {
-	merge, err := rescaffold.Plan(context.Background(), os.Stdout, ".")
-	if err == nil {
-		err = merge.Write(context.Background())
-	}
-	if err == nil && slices.Contains(os.Args, "-generate") {
-		err = merge.Generate(context.Background())
-	}
+	ctx := context.Background()
+	merge, err := rescaffold.Plan(ctx, os.Stdout, ".")
 	if err != nil {
 		log.Fatal(err)
 	}
+	if err := merge.Write(ctx); err != nil {
+		log.Fatal(err)
+	}
+
+	if slices.Contains(os.Args, "-generate") {
+		if err := merge.Generate(ctx); err != nil {
+			log.Fatal(err)
+		}
+	}
 }
 
+// recordCommand implements "record", which makes the project's current files its base.
 func recordCommand(ts *testscript.TestScript, _ bool, _ []string) {
-	files, base := draft.New(ts.MkAbs(".")), scaffold.Base{}
+	files := draft.New(ts.MkAbs("."))
 	names, err := files.Walk(".", func(dir string) bool { return dir == ".git" })
 	ts.Check(err)
+
+	base := scaffold.Base{}
 	for _, name := range names {
 		if scaffold.InBase(name) {
 			base[name], err = files.Read(name)
@@ -47,35 +59,46 @@ func recordCommand(ts *testscript.TestScript, _ bool, _ []string) {
 	ts.Check(files.Flush())
 }
 
+// replaceBaseCommand implements "replace-base OLD NEW", which edits every file of the base.
 func replaceBaseCommand(ts *testscript.TestScript, _ bool, args []string) {
+	oldText, newText := []byte(args[0]), []byte(args[1])
 	files := draft.New(ts.MkAbs("."))
 	record, err := scaffold.ReadRecord(files)
 	ts.Check(err)
+
 	for name, text := range record.Base {
-		record.Base[name] = bytes.ReplaceAll(text, []byte(args[0]), []byte(args[1]))
+		record.Base[name] = bytes.ReplaceAll(text, oldText, newText)
 	}
 	record.Write(files)
 	ts.Check(files.Flush())
 }
 
+// releaseCommand implements "release NUMBER", which pretends that this release wrote the record.
 func releaseCommand(ts *testscript.TestScript, _ bool, args []string) {
+	release := args[0]
 	files := draft.New(ts.MkAbs("."))
-	if args[0] != scaffold.PlainRelease {
+
+	if release == scaffold.PlainRelease {
+		writePlainRelease(ts, files)
+	} else {
 		record, err := scaffold.ReadRecord(files)
 		ts.Check(err)
-		record.Release = args[0]
+		record.Release = release
 		record.Write(files)
-		ts.Check(files.Flush())
-		return
 	}
-	// TestPlainRecord shows that this is what the release wrote.
+	ts.Check(files.Flush())
+}
+
+// writePlainRelease writes the scaffold of release 0.6.0, whose record was a plain txtar archive.
+func writePlainRelease(ts *testscript.TestScript, files *draft.Draft) {
+	// ParseRecord restores that scaffold from the PROJECT file alone, as TestPlainRecord verifies.
 	record, err := scaffold.ParseRecord([]byte("-- PROJECT --\n" + ts.ReadFile(project.ConfigFile)))
 	ts.Check(err)
-	var plain txtar.Archive
+
+	var archive txtar.Archive
 	for _, name := range record.Base.Names() {
 		files.Write(name, record.Base[name])
-		plain.Files = append(plain.Files, txtar.File{Name: name, Data: record.Base[name]})
+		archive.Files = append(archive.Files, txtar.File{Name: name, Data: record.Base[name]})
 	}
-	files.Write(scaffold.BaseFile, txtar.Format(&plain))
-	ts.Check(files.Flush())
+	files.Write(scaffold.BaseFile, txtar.Format(&archive))
 }
