@@ -13,67 +13,112 @@ import (
 )
 
 var (
-	indexes = regexp.MustCompile(`\[[^]]*]`)
-	// ignored is the identity of an object, what the server counts or derives from that, and Wherry's marks.
-	ignored = regexp.MustCompile(`^status|^metadata\.(uid|resourceVersion|generation|creationTimestamp|managedFields|ownerReferences)|` +
+	listIndexes = regexp.MustCompile(`\[[^]]*]`)
+
+	// ignored matches the paths that are never compared: the status, the identity of an object,
+	// what the server counts or derives from that, and Wherry's own labels and annotations.
+	ignored = regexp.MustCompile(`^status|` +
+		`^metadata\.(uid|resourceVersion|generation|creationTimestamp|managedFields|ownerReferences)|` +
 		`controller-uid|job-name|daemonset\.template\.generation|wherry\.dev/`)
-	notOwned  = regexp.MustCompile(`]order|targetPort0$`) // the latter is how a Go type says "not set"
+
+	// notOwned matches a path followed by its value, if the operator does not control it: the order
+	// of a list, and a targetPort of 0, which is how the Go type says "not set".
+	notOwned = regexp.MustCompile(`]order|targetPort0$`)
+
+	// allocated matches the paths whose values the server picks anew for each object.
 	allocated = regexp.MustCompile(`clusterIP|[nN]odePort$`)
 )
 
-// differences describes how got differs from want, by field. Nulls are never applied. After an edit, only the operator's fields count.
-func differences(h history, want, got, edited object) map[string]string {
-	wanted, found, faults := leaves(want), leaves(got), map[string]string{}
-	both := maps.Clone(wanted)
-	maps.Copy(both, found)
-	paths := sorted(both)
+// differences returns a description for each field in which got differs from want. If a person has
+// edited the child, beforeEdit is the operator's manifest, and only its fields are compared.
+// Otherwise, beforeEdit is nil.
+func differences(h history, want, got, beforeEdit object) map[string]string {
+	wantValues, gotValues := flatten(want), flatten(got)
+	union := maps.Clone(wantValues)
+	maps.Copy(union, gotValues)
+	paths := sortedKeys(union)
+
+	byField := map[string]string{}
 	for _, path := range paths {
-		w, g := wanted[path], found[path]
-		isParent := func(other string) bool { return strings.HasPrefix(other, path+".") }
-		added := edited != nil && (w == "" || leaves(edited)[path] == "" || notOwned.MatchString(path+leaves(edited)[path]))
-		if w == g || w == "null" || added || slices.ContainsFunc(paths, isParent) {
+		wantValue, gotValue := wantValues[path], gotValues[path]
+		if wantValue == gotValue || wantValue == "null" { // nulls are never applied
 			continue
 		}
-		field := indexes.ReplaceAllString(path, "")
-		for _, known := range sorted(h.fields) {
-			if known = strings.ReplaceAll(known, ".0", ""); known != "spec" && strings.HasPrefix(field, known+".") {
-				field = known
-			}
+		if beforeEdit != nil && (wantValue == "" || !setsPath(beforeEdit, path)) {
+			continue
 		}
-		if w+g == "{}" && strings.HasPrefix(short(path), "pod.") {
+		isNested := func(other string) bool { return strings.HasPrefix(other, path+".") }
+		if slices.ContainsFunc(paths, isNested) {
+			continue // the nested path is reported instead
+		}
+
+		field := h.enclosingField(path)
+		emptyVersusMissing := wantValue+gotValue == "{}"
+		if emptyVersusMissing && strings.HasPrefix(shortPath(path), "pod.") {
 			field = "an empty object in a pod"
 		}
-		faults[short(field)] = fmt.Sprintf("%s is %s, and after Create %s", short(path), cmp.Or(g, "missing"), cmp.Or(w, "missing"))
+		byField[shortPath(field)] = fmt.Sprintf("%s is %s, and after Create %s",
+			shortPath(path), cmp.Or(gotValue, "missing"), cmp.Or(wantValue, "missing"))
 	}
-	return faults
+	return byField
 }
 
-// leaves returns the JSON of each plain value, empty object and empty list, by path. Items go by their keys, if they have any.
-func leaves(obj object) map[string]string {
+// setsPath reports whether a manifest determines the value at a path.
+func setsPath(manifest object, path string) bool {
+	value := flatten(manifest)[path]
+	return value != "" && !notOwned.MatchString(path+value)
+}
+
+// enclosingField returns the field of testdata/fields.yaml that contains a path, or else the path
+// itself. The result has no list indexes.
+func (k *kind) enclosingField(path string) string {
+	field := listIndexes.ReplaceAllString(path, "")
+	for _, known := range sortedKeys(k.fields) {
+		known = strings.ReplaceAll(known, ".0", "")
+		if known != "spec" && strings.HasPrefix(field, known+".") {
+			field = known
+		}
+	}
+	return field
+}
+
+// itemKey identifies an item of a list by its merge key, or by its index if it has none.
+func itemKey(item any, index int) string {
+	fields, _ := item.(jsonObject)
+	key := cmp.Or(fields["containerPort"], fields["port"], fields["whenUnsatisfiable"],
+		fields["name"], any(index))
+	if fields["protocol"] == "UDP" {
+		return fmt.Sprint(key) + "/UDP"
+	}
+	return fmt.Sprint(key)
+}
+
+// flatten returns the JSON of each scalar, empty object and empty list, by a path such as
+// "spec.ports[80].name". The order of a list gets an entry of its own, such as
+// "spec.ports.[]order".
+func flatten(obj object) map[string]string {
 	all := map[string]string{}
 	var walk func(path string, node any)
 	walk = func(path string, node any) {
 		if ignored.MatchString(path) {
 			return
 		}
-		fields, _ := node.(tree)
+
+		fields, _ := node.(jsonObject)
 		items, _ := node.([]any)
 		for name, value := range fields {
 			walk(strings.TrimPrefix(path+"."+name, "."), value)
 		}
 		for i, item := range items {
-			inner, _ := item.(tree)
-			key := fmt.Sprint(cmp.Or(inner["containerPort"], inner["port"], inner["whenUnsatisfiable"], inner["name"], any(i)))
-			if inner["protocol"] == "UDP" {
-				key += "/UDP"
-			}
+			key := itemKey(item, i)
 			walk(path+"["+key+"]", item)
 			all[path+".[]order"] += "[" + key + "]"
 		}
+
 		if allocated.MatchString(path) && node != "None" && items == nil {
 			all[path] = "allocated"
 		} else if len(fields)+len(items) == 0 {
-			all[path] = text(node)
+			all[path] = toJSON(node)
 		}
 	}
 	walk("", obj.Object)
