@@ -4,34 +4,34 @@
 package database_test
 
 import (
-	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/argocd"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// When Argo CD deletes an application, it also deletes every object with the application's instance
+// label. The PVC with the data has that label, but must survive.
 func TestDataOutlivesAnApplicationOfArgoCD(t *testing.T) {
 	t.Parallel()
-	ns := newNamespace(t)
-	operate(t, ns)
-	db := shop(ns)
+	ns := createNamespace(t)
+	startOperator(t, ns)
+	db := newDatabase(ns)
 	harness.Must(t, live.Create(t.Context(), db))
 	waitUntilReady(t, db)
 
+	// Send Argo CD's requests: first for the Database, then for the other objects that it tracks.
 	harness.Must(t, live.Delete(t.Context(), db, client.PropagationPolicy(metav1.DeletePropagationForeground)))
-	harness.Within(t, harness.Timeout, "the Database is gone", func() bool { return !read(t, db) })
+	harness.Within(t, harness.Timeout, "the Database is gone", func() bool { return !readIfExists(t, db) })
 	tracked := argocd.Delete.Run(t, live, client.ObjectKeyFromObject(db))
 
-	if want := []string{dataName}; !slices.Equal(tracked, want) {
-		t.Errorf("Argo CD tracks %v, want %v", tracked, want)
-	}
-	data := &corev1.PersistentVolumeClaim{ObjectMeta: named(ns, dataName)}
-	if !read(t, data) || data.DeletionTimestamp != nil {
-		t.Errorf("Argo CD has deleted the PVC %s", dataName)
-	}
+	expect.Equal(t, "objects that Argo CD tracks", tracked, []string{dataPVCName})
+	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: objectMeta(ns, dataPVCName)}
+	mustRead(t, pvc)
+	expect.Equal(t, "deletionTimestamp of the PVC", pvc.DeletionTimestamp, nil)
 }

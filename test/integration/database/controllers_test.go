@@ -15,51 +15,65 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// playControllers does what a stock server lacks the controllers for: it binds claims and collects garbage.
-func (w *world) playControllers() {
+// simulateControllers lets TestNoDataIsLost run on a plain kube-apiserver, which has no
+// controllers. It makes one pass of the volume controller and the garbage collector over the
+// namespace. In the simulated cluster, it does nothing.
+func (f *dataFixture) simulateControllers() {
 	if hasCluster {
 		return
 	}
-	all := w.objects()
-	owners := map[types.UID]*unstructured.Unstructured{}
-	for i := range all {
-		owners[all[i].GetUID()] = &all[i]
+
+	objects := f.listObjects()
+	byUID := map[types.UID]*unstructured.Unstructured{}
+	for i := range objects {
+		byUID[objects[i].GetUID()] = &objects[i]
 	}
-	for _, obj := range all {
-		if obj.GetName() == backupName {
-			w.bind()
+
+	for _, obj := range objects {
+		if obj.GetName() == backupPVCName {
+			f.bindBackupPVC()
 		}
 		for _, ref := range obj.GetOwnerReferences() {
-			w.collect(obj.DeepCopy(), owners[ref.UID])
+			f.collectGarbage(obj.DeepCopy(), byUID[ref.UID])
 		}
 	}
-	for _, obj := range all {
-		rest := slices.DeleteFunc(obj.GetFinalizers(), func(name string) bool {
-			return name == metav1.FinalizerOrphanDependents || name == metav1.FinalizerDeleteDependents
-		})
-		if len(rest) < len(obj.GetFinalizers()) {
-			done := obj.DeepCopy()
-			done.SetFinalizers(rest)
-			harness.Must(w, client.IgnoreNotFound(live.Patch(w.Context(), done, client.MergeFrom(&obj))))
-		}
+
+	// All dependents are handled now, so their deleted owners can go.
+	for _, obj := range objects {
+		f.removeCollectorFinalizers(&obj)
 	}
 }
 
-// bind gives the claim for backups the size that it asks for.
-func (w *world) bind() {
-	claim := w.claim(backupName)
-	read(w.T, claim)
+// removeCollectorFinalizers removes the finalizers that an orphaning or foreground deletion adds.
+func (f *dataFixture) removeCollectorFinalizers(obj *unstructured.Unstructured) {
+	remaining := slices.DeleteFunc(obj.GetFinalizers(), func(name string) bool {
+		return name == metav1.FinalizerOrphanDependents || name == metav1.FinalizerDeleteDependents
+	})
+	if len(remaining) == len(obj.GetFinalizers()) {
+		return
+	}
+
+	released := obj.DeepCopy()
+	released.SetFinalizers(remaining)
+	harness.Must(f, client.IgnoreNotFound(live.Patch(f.Context(), released, client.MergeFrom(obj))))
+}
+
+// bindBackupPVC marks the PVC for backups as bound, with the size that it asks for.
+func (f *dataFixture) bindBackupPVC() {
+	claim := f.pvc(backupPVCName)
+	readIfExists(f.T, claim)
 	claim.Status.Phase = corev1.ClaimBound
 	claim.Status.Capacity = claim.Spec.Resources.Requests
-	harness.Must(w, live.Status().Update(w.Context(), claim))
+	harness.Must(f, live.Status().Update(f.Context(), claim))
 }
 
-// collect deletes or orphans a dependent if its owner, which is nil if it is gone, asks for that.
-func (w *world) collect(dependent, owner *unstructured.Unstructured) {
+// collectGarbage deletes a dependent whose owner is gone (nil) or is being deleted in the
+// foreground. If the owner's deletion asks for orphans, it removes the owner references instead.
+func (f *dataFixture) collectGarbage(dependent, owner *unstructured.Unstructured) {
 	switch {
 	case owner == nil || slices.Contains(owner.GetFinalizers(), metav1.FinalizerDeleteDependents):
-		harness.Must(w, live.Delete(w.Context(), dependent))
+		harness.Must(f, live.Delete(f.Context(), dependent))
 	case slices.Contains(owner.GetFinalizers(), metav1.FinalizerOrphanDependents):
-		harness.Must(w, merge(w.T, dependent, `{"metadata":{"ownerReferences":null}}`))
+		harness.Must(f, mergePatch(f.T, dependent, `{"metadata":{"ownerReferences":null}}`))
 	}
 }

@@ -12,8 +12,6 @@ import (
 	"reflect"
 	"strings"
 
-	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -24,74 +22,82 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// noCrash is a number of writes that no reconcile reaches.
 const noCrash = math.MaxInt
 
 var errCrash = errors.New("the process has ended")
 
-// operator is the example's reconciler with a client that can crash and lag.
-type operator struct {
-	world      *world
+// faultyOperator runs the example's reconciler for TestNoDataIsLost, one reconcile at a time. Its
+// transport simulates crashes, and its client simulates a cache that is behind.
+type faultyOperator struct {
+	fixture    *dataFixture
 	reconciler reconciler.Reconciler
 	next       http.RoundTripper
 
-	writesLeft int
-	lagging    bool
-	seen       map[string]client.Object // the last result of each Get
+	writesLeft int                      // until the current reconcile crashes
+	staleReads bool                     // whether the current reconcile can read outdated objects
+	lastRead   map[string]client.Object // the last result of Get, by type and key
 }
 
-func newOperator(w *world) *operator {
-	o := &operator{world: w, seen: map[string]client.Object{}}
+func newFaultyOperator(f *dataFixture) *faultyOperator {
+	o := &faultyOperator{fixture: f, lastRead: map[string]client.Object{}}
 	config := rest.CopyConfig(cfg)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		o.next = next
 		return o
 	})
+
 	c, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
-	harness.Must(w, err)
+	harness.Must(f, err)
 	o.reconciler.Client = interceptor.NewClient(c, interceptor.Funcs{Get: o.get})
 	return o
 }
 
-// reconcile runs one reconcile, which ends when it has sent a number of writes. If it lags, half of its reads are outdated.
-func (o *operator) reconcile(writes int, lagging bool) error {
-	o.writesLeft = writes
-	o.lagging = lagging
-	ctx := ctrl.LoggerInto(o.world.Context(), ctrl.Log.V(1))
-	_, err := o.reconciler.Reconcile(ctx, ctrl.Request{NamespacedName: client.ObjectKeyFromObject(shop(o.world.ns))})
+// reconcile reconciles the fixture's Database once, and crashes after this many writes.
+func (o *faultyOperator) reconcile(crashAfterWrites int, staleReads bool) error {
+	o.writesLeft = crashAfterWrites
+	o.staleReads = staleReads
+
+	ctx := ctrl.LoggerInto(o.fixture.Context(), ctrl.Log.V(1)) // hides info messages
+	key := client.ObjectKeyFromObject(newDatabase(o.fixture.ns))
+	_, err := o.reconciler.Reconcile(ctx, ctrl.Request{NamespacedName: key})
 	return err
 }
 
-// RoundTrip implements http.RoundTripper.
-func (o *operator) RoundTrip(r *http.Request) (*http.Response, error) {
+// RoundTrip rejects every request after the crash. It also fails the test if the operator writes
+// to one of the objects from addForeignObjects.
+func (o *faultyOperator) RoundTrip(r *http.Request) (*http.Response, error) {
 	if o.writesLeft == 0 {
 		return nil, errCrash
 	}
 	if r.Method != http.MethodGet {
 		o.writesLeft--
-		if strings.Contains(r.URL.Path, "foreign") {
-			o.world.Errorf("the operator has sent %s %s", r.Method, r.URL.Path)
+		if strings.Contains(r.URL.Path, foreignMarker) {
+			o.fixture.Errorf("the operator has written to a foreign object: %s %s", r.Method, r.URL.Path)
 		}
 	}
 	return o.next.RoundTrip(r)
 }
 
-// get answers as a cache that may be behind.
-func (o *operator) get(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+// get reads from the server. With staleReads, half of the calls return their previous result
+// instead, except those that ask to bypass the cache.
+func (o *faultyOperator) get(
+	ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, opts ...client.GetOption,
+) error {
 	id := fmt.Sprintf("%T %s", obj, key)
-	earlier := o.seen[id]
-	if earlier != nil && o.lagging && !reads.GrantLive(ctx) && o.world.random.IntN(2) == 0 {
-		reflect.ValueOf(obj).Elem().Set(reflect.ValueOf(earlier.DeepCopyObject()).Elem())
-		return nil
+	if previous := o.lastRead[id]; previous != nil && o.staleReads {
+		bypassesCache := reads.GrantLive(ctx)
+		if !bypassesCache && o.fixture.random.IntN(2) == 0 {
+			// This is *obj = *previous, for any type.
+			reflect.ValueOf(obj).Elem().Set(reflect.ValueOf(previous.DeepCopyObject()).Elem())
+			return nil
+		}
 	}
-	delete(o.seen, id)
+
+	delete(o.lastRead, id)
 	err := c.Get(ctx, key, obj, opts...)
 	if err == nil {
-		o.seen[id] = obj.DeepCopyObject().(client.Object)
+		o.lastRead[id] = obj.DeepCopyObject().(client.Object)
 	}
 	return err
-}
-
-func foreignBinding(like metav1.ObjectMeta) *rbacv1.ClusterRoleBinding {
-	like.Namespace = ""
-	return &rbacv1.ClusterRoleBinding{ObjectMeta: like, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: "view"}}
 }

@@ -13,6 +13,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -24,198 +25,259 @@ import (
 var seeds = flag.Uint64("seeds", 4, "how many seeds TestNoDataIsLost tries")
 
 const (
-	stepsPerSeed = 25
-	backupName   = "shop-backup"
-	dataName     = "data-shop-server-0"
+	stepsPerSeed  = 25
+	backupPVCName = "shop-backup"
+	dataPVCName   = "data-shop-server-0"
+
+	// foreignMarker is in the names of the objects that the operator must never write to.
+	foreignMarker = "foreign"
 )
 
-// TestNoDataIsLost does to a Database what users, their tools and accidents do, while the operator crashes and reads outdated objects.
-// The password and the claims must stay, and no foreign object may be written. In the end, the operator must recover by itself.
+// TestNoDataIsLost runs a random sequence of steps for each seed. A step is something that users,
+// their tools or accidents do to a Database. Between the steps, the operator crashes and reads
+// outdated objects. These rules must hold:
+//
+//   - After each reconcile, the password and the PVCs are still the same (checkData).
+//   - The operator never writes to somebody else's object.
+//   - Once the faults stop, the operator recovers by itself.
+//
+// To repeat seed 7, pass -seeds=8 -run 'TestNoDataIsLost/seed_7$' -v. The cluster's timing also
+// affects the sequence, so that can take several tries. To add a step, add a method to the list.
 func TestNoDataIsLost(t *testing.T) {
 	t.Parallel()
 	for seed := range *seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			w := &world{T: t, random: rand.New(rand.NewPCG(seed, 0)), ns: newNamespace(t), claims: map[string]types.UID{}, size: 1}
-			w.operator = newOperator(w)
-			harness.Must(t, live.Create(t.Context(), shop(w.ns)))
-			steps := []func(){
-				w.changeSpec, w.changeSpec, w.editByHand, w.editByHand, w.addForeignObjects, w.takeAName, w.restore, w.deleteAndCreate, w.recover,
+			f := &dataFixture{
+				T:           t,
+				random:      rand.New(rand.NewPCG(seed, 0)),
+				ns:          createNamespace(t),
+				largestSize: 1,
+				pvcUIDs:     map[string]types.UID{},
+			}
+			f.operator = newFaultyOperator(f)
+			harness.Must(t, live.Create(t.Context(), newDatabase(f.ns)))
+
+			steps := []func(){ // a step that is listed twice is twice as likely
+				f.changeSpec, f.changeSpec,
+				f.editByHand, f.editByHand,
+				f.addForeignObjects,
+				f.takeAName,
+				f.restore,
+				f.deleteAndCreate,
+				f.awaitRecovery,
 			}
 			for range stepsPerSeed {
-				for range w.random.IntN(4) {
-					w.reconcileBadly()
+				for range f.random.IntN(4) {
+					f.reconcileWithFaults()
 				}
-				steps[w.random.IntN(len(steps))]()
+				step := steps[f.random.IntN(len(steps))]
+				step()
 			}
-			w.recover()
-			if _, known := w.claims[backupName]; !known || w.password == nil {
+
+			f.awaitRecovery()
+			if _, known := f.pvcUIDs[backupPVCName]; !known || f.password == nil {
 				t.Error("there was no data to lose")
 			}
 		})
 	}
 }
 
-// world is a namespace with a Database, and what the test knows of its data.
-type world struct {
+// dataFixture is a namespace with a Database, and what the test knows of its data.
+type dataFixture struct {
 	*testing.T
-	random   *rand.Rand
-	operator *operator
-	ns       string
-	size     int // the largest that anybody has asked for, in Gi
+	random      *rand.Rand
+	operator    *faultyOperator
+	ns          string
+	largestSize int // of all requests for storage so far, in Gi
 
+	// The data that checkData has seen, and that must not change.
 	password []byte
-	claims   map[string]types.UID
+	pvcUIDs  map[string]types.UID // by name
 }
 
-func (w *world) claim(name string) *corev1.PersistentVolumeClaim {
-	return &corev1.PersistentVolumeClaim{ObjectMeta: named(w.ns, name)}
+func (f *dataFixture) pvc(name string) *corev1.PersistentVolumeClaim {
+	return &corev1.PersistentVolumeClaim{ObjectMeta: objectMeta(f.ns, name)}
 }
 
-// checkData fails if data that has existed is gone, is going, or has changed. It remembers new data.
-func (w *world) checkData() {
-	secret := &corev1.Secret{ObjectMeta: named(w.ns, "shop-password")}
-	read(w.T, secret)
-	if w.password != nil && !bytes.Equal(secret.Data["password"], w.password) {
-		w.Fatalf("the password is %q, and was %q", secret.Data["password"], w.password)
+// checkData fails if data that has existed is gone, is going, or has changed. It remembers new
+// data.
+func (f *dataFixture) checkData() {
+	secret := &corev1.Secret{ObjectMeta: objectMeta(f.ns, "shop-password")}
+	readIfExists(f.T, secret)
+	if f.password != nil && !bytes.Equal(secret.Data["password"], f.password) {
+		f.Fatalf("the password is %q, and was %q", secret.Data["password"], f.password)
 	}
-	w.password = secret.Data["password"]
-	for _, name := range []string{backupName, dataName} {
-		claim := w.claim(name)
-		exists := read(w.T, claim)
-		was, known := w.claims[name]
-		if known && (claim.UID != was || claim.DeletionTimestamp != nil) {
-			w.Fatalf("the claim %s had the UID %s, and is now %v", name, was, claim)
+	f.password = secret.Data["password"]
+
+	for _, name := range []string{backupPVCName, dataPVCName} {
+		claim := f.pvc(name)
+		exists := readIfExists(f.T, claim)
+		wantUID, existed := f.pvcUIDs[name]
+		if existed && claim.UID != wantUID {
+			f.Fatalf("the PVC %s is gone or replaced: got UID %q, want %q", name, claim.UID, wantUID)
+		}
+		if existed && claim.DeletionTimestamp != nil {
+			f.Fatalf("the PVC %s is being deleted", name)
 		}
 		if exists {
-			w.claims[name] = claim.UID
+			f.pvcUIDs[name] = claim.UID
 		}
 	}
 }
 
-// reconcileBadly runs a reconcile that may read outdated objects, and may end after any write.
-func (w *world) reconcileBadly() {
-	err := w.operator.reconcile(1+w.random.IntN(12), w.random.IntN(3) == 0)
-	w.Logf("a reconcile: %.200v", err)
-	w.playControllers()
-	w.checkData()
+// reconcileWithFaults runs a reconcile that may read outdated objects, and may crash after a write.
+func (f *dataFixture) reconcileWithFaults() {
+	crashAfterWrites := 1 + f.random.IntN(12)
+	staleReads := f.random.IntN(3) == 0
+	err := f.operator.reconcile(crashAfterWrites, staleReads)
+	f.Logf("a reconcile: %.200v", err)
+	f.simulateControllers()
+	f.checkData()
 }
 
-// reconcileWell runs a reconcile without a fault, after the controllers of Kubernetes have had some time.
-func (w *world) reconcileWell() error {
-	w.playControllers()
+// reconcileWithoutFaults gives the controllers of Kubernetes some time, and then runs a reconcile.
+func (f *dataFixture) reconcileWithoutFaults() error {
+	f.simulateControllers()
 	if hasCluster {
-		time.Sleep(100 * time.Millisecond) // a reconcile sends 20 requests, which would slow down those controllers
+		// A reconcile sends 20 requests, so a tight loop would slow down those controllers.
+		time.Sleep(100 * time.Millisecond)
 	}
-	err := w.operator.reconcile(noCrash, false)
-	w.checkData()
+	err := f.operator.reconcile(noCrash, false)
+	f.checkData()
 	return err
 }
 
-// recover asks for a size that is possible, and reconciles until the Database is as far as it can get.
-func (w *world) recover() {
-	w.Log("recover")
-	db := shop(w.ns)
-	harness.Must(w, merge(w.T, db, fmt.Sprintf(`{"spec":{"storage":"%dGi"}}`, w.size)))
+// awaitRecovery asks for a size that shrinks no PVC, and reconciles until the Database is ready.
+func (f *dataFixture) awaitRecovery() {
+	f.Log("recover")
+	db := newDatabase(f.ns)
+	harness.Must(f, mergePatch(f.T, db, fmt.Sprintf(`{"spec":{"storage":"%dGi"}}`, f.largestSize)))
+
 	want := "Reconciled"
 	if !hasCluster {
 		want = "ChildNotReady" // the server gets no pod
 	}
-	harness.Eventually(w, "the operator recovers", func() error {
-		err := w.reconcileWell()
+	harness.Eventually(f, "the operator recovers", func() error {
+		err := f.reconcileWithoutFaults()
 		if err != nil {
 			return err
 		}
-		return hasReason(w.T, db, want)
+		return checkReadyReason(f.T, db, want)
 	})
 }
 
-func (w *world) changeSpec() {
-	size := max(1, w.size-1+w.random.IntN(3)) // a smaller one must be refused
+// changeSpec changes the storage, the image or the replicas of the Database.
+func (f *dataFixture) changeSpec() {
+	// The size changes by -1, 0 or +1. The operator must refuse a smaller one.
+	size := max(1, f.largestSize-1+f.random.IntN(3))
 	changes := []string{
 		fmt.Sprintf(`"storage":"%dGi"`, size),
-		fmt.Sprintf(`"image":"shop:%d"`, w.random.IntN(3)),
-		fmt.Sprintf(`"replicas":%d,"maxReplicas":%d`, 1+w.random.IntN(2), w.random.IntN(4)),
+		fmt.Sprintf(`"image":"shop:%d"`, f.random.IntN(3)),
+		fmt.Sprintf(`"replicas":%d,"maxReplicas":%d`, 1+f.random.IntN(2), f.random.IntN(4)),
 	}
-	change := changes[w.random.IntN(len(changes))]
-	w.Log("change the spec:", change)
-	w.size = max(w.size, size)
-	harness.Must(w, merge(w.T, shop(w.ns), `{"spec":{`+change+`}}`))
+	change := changes[f.random.IntN(len(changes))]
+
+	f.Log("change the spec:", change)
+	f.largestSize = max(f.largestSize, size)
+	harness.Must(f, mergePatch(f.T, newDatabase(f.ns), `{"spec":{`+change+`}}`))
 }
 
-func (w *world) editByHand() {
-	server := &appsv1.StatefulSet{ObjectMeta: named(w.ns, "shop-server")}
+// editByHand changes or deletes one of the children, if it exists.
+func (f *dataFixture) editByHand() {
+	server := &appsv1.StatefulSet{ObjectMeta: objectMeta(f.ns, "shop-server")}
 	var err error
-	switch w.random.IntN(5) {
+	switch f.random.IntN(5) {
 	case 0:
-		w.Log("change the port")
-		err = merge(w.T, &corev1.Service{ObjectMeta: server.ObjectMeta}, `{"spec":{"ports":[{"name":"postgres","port":1}]}}`)
+		f.Log("change the port")
+		service := &corev1.Service{ObjectMeta: server.ObjectMeta}
+		err = mergePatch(f.T, service, `{"spec":{"ports":[{"name":"postgres","port":1}]}}`)
 	case 1:
-		w.Log("change the probe")
-		const patch = `[{"op":"replace","path":"/spec/template/spec/containers/0/readinessProbe","value":{"tcpSocket":{"port":1}}}]`
-		err = live.Patch(w.Context(), server, client.RawPatch(types.JSONPatchType, []byte(patch)))
+		f.Log("change the probe")
+		const patch = `[{"op": "replace", "path": "/spec/template/spec/containers/0/readinessProbe",
+			"value": {"tcpSocket": {"port": 1}}}]`
+		err = live.Patch(f.Context(), server, client.RawPatch(types.JSONPatchType, []byte(patch)))
 	case 2:
-		w.Log("delete the StatefulSet")
-		err = live.Delete(w.Context(), server)
+		f.Log("delete the StatefulSet")
+		err = live.Delete(f.Context(), server)
 	case 3:
-		w.Log("label the password")
-		err = merge(w.T, &corev1.Secret{ObjectMeta: named(w.ns, "shop-password")}, `{"metadata":{"labels":{"team":"shop"}}}`)
+		f.Log("label the password")
+		secret := &corev1.Secret{ObjectMeta: objectMeta(f.ns, "shop-password")}
+		err = mergePatch(f.T, secret, `{"metadata":{"labels":{"team":"shop"}}}`)
 	case 4:
-		w.Log("enlarge the claim")
-		claim := w.claim(backupName)
-		if read(w.T, claim) && claim.Status.Phase == corev1.ClaimBound {
-			w.size++
-			err = merge(w.T, claim, fmt.Sprintf(`{"spec":{"resources":{"requests":{"storage":"%dGi"}}}}`, w.size))
+		f.Log("enlarge the claim")
+		claim := f.pvc(backupPVCName)
+		if readIfExists(f.T, claim) && claim.Status.Phase == corev1.ClaimBound {
+			f.largestSize++
+			patch := fmt.Sprintf(`{"spec":{"resources":{"requests":{"storage":"%dGi"}}}}`, f.largestSize)
+			err = mergePatch(f.T, claim, patch)
 		}
 	}
-	harness.Must(w, client.IgnoreNotFound(err))
+	harness.Must(f, client.IgnoreNotFound(err))
 }
 
-// addForeignObjects adds objects with the labels of children, and with names close to theirs. Only such names have the word "foreign".
-func (w *world) addForeignObjects() {
-	w.Log("add foreign objects")
-	original := &corev1.Service{ObjectMeta: named(w.ns, "shop-server")}
-	read(w.T, original)
-	like := metav1.ObjectMeta{Namespace: w.ns, GenerateName: dataName + "-foreign", Labels: original.Labels}
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: like}
+// addForeignObjects creates objects that the operator could mistake for its children, because they
+// have the same labels and similar names.
+func (f *dataFixture) addForeignObjects() {
+	f.Log("add foreign objects")
+	original := &corev1.Service{ObjectMeta: objectMeta(f.ns, "shop-server")}
+	readIfExists(f.T, original)
+	lookalike := metav1.ObjectMeta{
+		Namespace:    f.ns,
+		GenerateName: dataPVCName + "-" + foreignMarker,
+		Labels:       original.Labels,
+	}
+
+	claim := &corev1.PersistentVolumeClaim{ObjectMeta: lookalike}
 	claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 	claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Mi")}
-	for _, obj := range []client.Object{claim, &corev1.Secret{ObjectMeta: like}, foreignBinding(like)} {
-		harness.Must(w, live.Create(w.Context(), obj))
+	binding := &rbacv1.ClusterRoleBinding{ObjectMeta: lookalike}
+	binding.Namespace = ""
+	binding.RoleRef = rbacv1.RoleRef{Kind: "ClusterRole", Name: "view"}
+	for _, obj := range []client.Object{claim, &corev1.Secret{ObjectMeta: lookalike}, binding} {
+		harness.Must(f, live.Create(f.Context(), obj))
 	}
 }
 
 // takeAName puts a foreign object in the place of a child for some reconciles.
-func (w *world) takeAName() {
-	w.Log("take the name of the Service")
-	foreign := &corev1.Service{ObjectMeta: named(w.ns, "shop-server"), Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}}
-	harness.Must(w, client.IgnoreNotFound(live.Delete(w.Context(), foreign)))
-	harness.Must(w, live.Create(w.Context(), foreign))
+func (f *dataFixture) takeAName() {
+	f.Log("take the name of the Service")
+	foreign := &corev1.Service{ObjectMeta: objectMeta(f.ns, "shop-server")}
+	foreign.Spec.ClusterIP = corev1.ClusterIPNone
+	harness.Must(f, client.IgnoreNotFound(live.Delete(f.Context(), foreign)))
+	harness.Must(f, live.Create(f.Context(), foreign))
+
 	version := foreign.ResourceVersion
-	w.reconcileBadly()
-	w.reconcileBadly()
-	if !read(w.T, foreign) || foreign.ResourceVersion != version {
-		w.Fatalf("the foreign Service was deleted or changed: %v", foreign)
+	f.reconcileWithFaults()
+	f.reconcileWithFaults()
+
+	if !readIfExists(f.T, foreign) || foreign.ResourceVersion != version {
+		f.Fatalf("the foreign Service was deleted or changed: %v", foreign)
 	}
-	harness.Must(w, live.Delete(w.Context(), foreign))
+	harness.Must(f, live.Delete(f.Context(), foreign))
 }
 
-func (w *world) deleteAndCreate() {
+// deleteAndCreate deletes the Database with a random propagation policy, and creates it again.
+func (f *dataFixture) deleteAndCreate() {
 	policies := []metav1.DeletionPropagation{
-		metav1.DeletePropagationBackground, metav1.DeletePropagationForeground, metav1.DeletePropagationOrphan,
+		metav1.DeletePropagationBackground,
+		metav1.DeletePropagationForeground,
+		metav1.DeletePropagationOrphan,
 	}
-	policy := policies[w.random.IntN(len(policies))]
-	w.Log("delete the Database, and create it again:", policy)
-	db := shop(w.ns)
-	harness.Must(w, live.Delete(w.Context(), db, client.PropagationPolicy(policy)))
-	w.reconcileBadly()
-	harness.Eventually(w, "the Database is gone", func() error {
-		err := w.reconcileWell()
-		if read(w.T, db) {
+	policy := policies[f.random.IntN(len(policies))]
+	f.Log("delete the Database, and create it again:", policy)
+
+	db := newDatabase(f.ns)
+	harness.Must(f, live.Delete(f.Context(), db, client.PropagationPolicy(policy)))
+	f.reconcileWithFaults()
+	harness.Eventually(f, "the Database is gone", func() error {
+		err := f.reconcileWithoutFaults()
+		if readIfExists(f.T, db) {
 			return fmt.Errorf("it has the status %v after %w", db.Status, err)
 		}
 		return nil
 	})
-	w.playControllers()
-	harness.Must(w, live.Create(w.Context(), shop(w.ns)))
+
+	f.simulateControllers()
+	harness.Must(f, live.Create(f.Context(), newDatabase(f.ns)))
 }

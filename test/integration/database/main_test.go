@@ -1,7 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package database_test runs examples/database on a real API server, and on the simulated cluster where the server has one.
+// Package database_test runs examples/database on a real API server, and on the simulated cluster
+// if the server has one. For a Database, that operator creates a password, PVCs, a StatefulSet for
+// the server, a migration Job for each image, and a Deployment for the application.
+//
+// TestNoDataIsLost and TestFaults generate their cases. Their comments say what judges a case, and
+// how to repeat one.
 package database_test
 
 import (
@@ -28,14 +33,15 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-const growing = "growing" // a StorageClass whose claims can grow
+// expandableClass is the name of a StorageClass that allows volume expansion.
+const expandableClass = "growing"
 
 var (
-	cfg    *rest.Config
-	live   client.Client // reads from the server, and writes as somebody else
+	cfg    *rest.Config  // has all permissions
+	live   client.Client // has no cache, and another field owner than the operator
 	scheme *runtime.Scheme
 
-	// hasCluster is false for a stock server, which has no controllers. make test-stock sets the variable.
+	// hasCluster is false under "make test-stock", whose plain kube-apiserver has no controllers.
 	hasCluster = os.Getenv("WHERRY_STOCK_SCENARIOS") == ""
 )
 
@@ -52,16 +58,19 @@ func TestMain(m *testing.M) {
 	os.Exit(harness.Run(m, newEnvironment(), connect))
 }
 
+// connect sets the package's variables, and creates the StorageClass.
 func connect(admin *rest.Config) (err error) {
 	cfg = admin
 	scheme, err = reconciler.NewScheme()
 	if err != nil {
 		return err
 	}
+
 	err = storagev1.AddToScheme(scheme)
 	if err != nil {
 		return err
 	}
+
 	live, err = client.New(cfg, client.Options{Scheme: scheme, FieldOwner: "somebody"})
 	if err != nil {
 		return err
@@ -71,45 +80,60 @@ func connect(admin *rest.Config) (err error) {
 
 func storageClass() *storagev1.StorageClass {
 	return &storagev1.StorageClass{
-		ObjectMeta: metav1.ObjectMeta{Name: growing}, Provisioner: "wherry.dev/simulated", AllowVolumeExpansion: new(true),
+		ObjectMeta:           metav1.ObjectMeta{Name: expandableClass},
+		Provisioner:          "wherry.dev/simulated",
+		AllowVolumeExpansion: new(true),
 	}
 }
 
-func newNamespace(t *testing.T) string {
+func createNamespace(t *testing.T) string {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "database-"}}
 	harness.Must(t, live.Create(t.Context(), ns))
 	return ns.Name
 }
 
-func named(namespace, name string) metav1.ObjectMeta {
+func objectMeta(namespace, name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: namespace, Name: name}
 }
 
-func shop(namespace string) *reconciler.Database {
+// newDatabase returns the Database "shop".
+func newDatabase(namespace string) *reconciler.Database {
 	return &reconciler.Database{
-		ObjectMeta: named(namespace, "shop"),
-		Spec:       reconciler.Spec{Image: "shop:1", Storage: resource.MustParse("1Gi"), StorageClass: new(growing), Replicas: 1},
+		ObjectMeta: objectMeta(namespace, "shop"),
+		Spec: reconciler.Spec{
+			Image:        "shop:1",
+			Storage:      resource.MustParse("1Gi"),
+			StorageClass: new(expandableClass),
+			Replicas:     1,
+		},
 	}
 }
 
-// read fills obj, and reports whether it exists.
-func read(t *testing.T, obj client.Object) bool {
+// readIfExists fills obj, and reports whether it exists.
+func readIfExists(t *testing.T, obj client.Object) bool {
 	t.Helper()
 	err := live.Get(t.Context(), client.ObjectKeyFromObject(obj), obj)
 	harness.Must(t, client.IgnoreNotFound(err))
 	return err == nil
 }
 
-func merge(t *testing.T, obj client.Object, patch string) error {
+// mustRead fills obj, which must exist.
+func mustRead(t *testing.T, obj client.Object) {
+	t.Helper()
+	harness.Must(t, live.Get(t.Context(), client.ObjectKeyFromObject(obj), obj))
+}
+
+func mergePatch(t *testing.T, obj client.Object, patch string) error {
 	return live.Patch(t.Context(), obj, client.RawPatch(types.MergePatchType, []byte(patch)))
 }
 
-// hasReason returns nil if the condition Ready of a Database is about its spec, and has a reason.
-func hasReason(t *testing.T, db *reconciler.Database, reason string) error {
-	read(t, db)
+// checkReadyReason reads db, and returns an error unless its Ready condition has this reason for
+// the current generation.
+func checkReadyReason(t *testing.T, db *reconciler.Database, reason string) error {
+	readIfExists(t, db)
 	ready := meta.FindStatusCondition(db.Status.Conditions, "Ready")
 	if ready == nil || ready.ObservedGeneration != db.Generation {
-		return errors.New("the status is not about the spec")
+		return errors.New("there is no Ready condition for the current generation")
 	}
 	if ready.Reason != reason {
 		return fmt.Errorf("%s: %s", ready.Reason, ready.Message)

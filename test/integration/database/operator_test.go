@@ -4,10 +4,8 @@
 package database_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -20,18 +18,20 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/examples/database/reconciler"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// operate runs the operator for a namespace until the test ends.
-func operate(t *testing.T, namespace string) {
+// startOperator runs the operator for a namespace until the test ends.
+func startOperator(t *testing.T, namespace string) {
 	options := ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}}
 	options.Cache.DefaultNamespaces = map[string]cache.Config{namespace: {}}
 	options.Controller.SkipNameValidation = new(true)
 	mgr, err := ctrl.NewManager(cfg, options)
 	harness.Must(t, err)
 	harness.Must(t, reconciler.SetUp(mgr))
+
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctx) }()
@@ -43,117 +43,130 @@ func operate(t *testing.T, namespace string) {
 
 func waitUntilReady(t *testing.T, db *reconciler.Database) {
 	t.Helper()
-	harness.Eventually(t, "the Database is ready", func() error { return hasReason(t, db, "Reconciled") })
+	awaitReadyReason(t, db, "Reconciled")
 }
 
+// awaitReadyReason waits until the Ready condition has this reason for the current generation.
+func awaitReadyReason(t *testing.T, db *reconciler.Database, reason string) {
+	t.Helper()
+	harness.Eventually(t, "the reason is "+reason, func() error { return checkReadyReason(t, db, reason) })
+}
+
+// awaitMigration waits until the Database reports that it is waiting for a Job. It returns a Job
+// with only that name and namespace.
+func awaitMigration(t *testing.T, db *reconciler.Database) *batchv1.Job {
+	t.Helper()
+	var name string
+	harness.Eventually(t, "a migration runs", func() error {
+		if err := checkReadyReason(t, db, "ChildNotReady"); err != nil {
+			return err
+		}
+		_, err := fmt.Sscanf(db.Status.Conditions[0].Message, "Job %s is not ready", &name)
+		return err
+	})
+	return &batchv1.Job{ObjectMeta: objectMeta(db.Namespace, name)}
+}
+
+// jobImages returns the image of each Job in a namespace.
+func jobImages(t *testing.T, namespace string) (images []string) {
+	t.Helper()
+	var jobs batchv1.JobList
+	harness.Must(t, live.List(t.Context(), &jobs, client.InNamespace(namespace)))
+	for _, job := range jobs.Items {
+		images = append(images, job.Spec.Template.Spec.Containers[0].Image)
+	}
+	return images
+}
+
+// A Database is created, changed, deleted and created again, under the strictest Pod Security
+// level.
 func TestLifeOfADatabase(t *testing.T) {
 	t.Parallel()
-	ctx, ns := t.Context(), newNamespace(t)
-	harness.Must(t, merge(t, &corev1.Namespace{ObjectMeta: named("", ns)},
+	ctx, ns := t.Context(), createNamespace(t)
+	harness.Must(t, mergePatch(t, &corev1.Namespace{ObjectMeta: objectMeta("", ns)},
 		`{"metadata":{"labels":{"pod-security.kubernetes.io/enforce":"restricted"}}}`))
-	operate(t, ns)
-	db := shop(ns)
+	startOperator(t, ns)
+
+	db := newDatabase(ns)
 	db.Spec.Replicas = 5
 	harness.Must(t, live.Create(ctx, db))
 	waitUntilReady(t, db)
-	password, pod := &corev1.Secret{ObjectMeta: named(ns, "shop-password")}, &corev1.Pod{ObjectMeta: named(ns, "shop-server-0")}
-	if !read(t, password) || !read(t, pod) {
-		t.Fatal("the password or the server's pod is missing")
-	}
-	firstPassword, firstPod := bytes.Clone(password.Data["password"]), pod.UID
+	password := &corev1.Secret{ObjectMeta: objectMeta(ns, "shop-password")}
+	serverPod := &corev1.Pod{ObjectMeta: objectMeta(ns, "shop-server-0")}
+	mustRead(t, password)
+	mustRead(t, serverPod)
+	firstPassword, firstPodUID := string(password.Data["password"]), serverPod.UID
 
-	harness.Must(t, merge(t, db, `{"spec":{"storage":"2Gi","image":"shop:2","replicas":1,"maxReplicas":9}}`))
+	// The storage grows without a restart of the server. With maxReplicas, an autoscaler takes
+	// over, so the application must not drop to one replica.
+	harness.Must(t, mergePatch(t, db, `{"spec":{"storage":"2Gi","image":"shop:2","replicas":1,"maxReplicas":9}}`))
 	waitUntilReady(t, db)
-	data := &corev1.PersistentVolumeClaim{ObjectMeta: named(ns, dataName)}
-	app := &appsv1.Deployment{ObjectMeta: named(ns, "shop-app")}
-	if !read(t, pod) || pod.UID != firstPod {
-		t.Error("the server's pod was replaced")
-	}
-	if !read(t, data) || data.Spec.Resources.Requests.Storage().String() != "2Gi" {
-		t.Errorf("the claim asks for %v, want 2Gi", data.Spec.Resources.Requests)
-	}
-	if !read(t, app) || *app.Spec.Replicas != 5 || app.Spec.Template.Spec.Containers[0].Image != "shop:2" {
-		t.Errorf("want 5 replicas of shop:2, got %v", &app.Spec)
-	}
-	var jobs batchv1.JobList
-	harness.Must(t, live.List(ctx, &jobs, client.InNamespace(ns)))
-	if len(jobs.Items) != 1 || jobs.Items[0].Spec.Template.Spec.Containers[0].Image != "shop:2" {
-		t.Errorf("want only the migration of shop:2, got %v", jobs.Items)
-	}
+	data := &corev1.PersistentVolumeClaim{ObjectMeta: objectMeta(ns, dataPVCName)}
+	app := &appsv1.Deployment{ObjectMeta: objectMeta(ns, "shop-app")}
+	mustRead(t, serverPod)
+	mustRead(t, data)
+	mustRead(t, app)
+	expect.Equal(t, "UID of the server's pod", serverPod.UID, firstPodUID)
+	expect.Equal(t, "size of the PVC", data.Spec.Resources.Requests.Storage().String(), "2Gi")
+	expect.Equal(t, "replicas of the application", *app.Spec.Replicas, 5)
+	expect.Equal(t, "image of the application", app.Spec.Template.Spec.Containers[0].Image, "shop:2")
+	expect.Equal(t, "remaining migrations", jobImages(t, ns), []string{"shop:2"})
 
-	harness.Must(t, merge(t, db, `{"metadata":{"annotations":{"`+reconciler.PausedAnnotation+`":"true"}}}`))
+	// Even a paused Database is cleaned up, including its cluster-scoped child.
+	harness.Must(t, mergePatch(t, db, `{"metadata":{"annotations":{"`+reconciler.PausedAnnotation+`":"true"}}}`))
 	harness.Must(t, live.Delete(ctx, db))
-	harness.Within(t, harness.Timeout, "the Database is gone", func() bool { return !read(t, db) })
-	if read(t, &rbacv1.ClusterRoleBinding{ObjectMeta: named("", "database:"+ns+":shop")}) || read(t, app) {
-		t.Error("the binding or the application has outlived the Database")
-	}
-	again := shop(ns)
+	harness.Within(t, harness.Timeout, "the Database is gone", func() bool { return !readIfExists(t, db) })
+	binding := &rbacv1.ClusterRoleBinding{ObjectMeta: objectMeta("", "database:"+ns+":shop")}
+	expect.Equal(t, "the ClusterRoleBinding exists", readIfExists(t, binding), false)
+	expect.Equal(t, "the application exists", readIfExists(t, app), false)
+
+	// A new Database of the same name gets the old password.
+	again := newDatabase(ns)
 	again.Spec.Storage = db.Spec.Storage
 	harness.Must(t, live.Create(ctx, again))
 	waitUntilReady(t, again)
-	if !read(t, password) || !bytes.Equal(password.Data["password"], firstPassword) {
-		t.Error("the password has changed")
-	}
+	mustRead(t, password)
+	expect.Equal(t, "password", string(password.Data["password"]), firstPassword)
 }
 
 // The new image must not run on tables that its migration has not brought up to date.
 func TestFailedMigrationHoldsBackTheApplication(t *testing.T) {
 	t.Parallel()
-	ctx, ns := t.Context(), newNamespace(t)
-	operate(t, ns)
-	db := shop(ns)
+	ctx, ns := t.Context(), createNamespace(t)
+	startOperator(t, ns)
+	db := newDatabase(ns)
 	harness.Must(t, live.Create(ctx, db))
 	waitUntilReady(t, db)
 
-	harness.Must(t, merge(t, db, `{"spec":{"image":"Not An Image"}}`))
-	job := &batchv1.Job{}
-	harness.Eventually(t, "the migration runs", func() error {
-		err := hasReason(t, db, "ChildNotReady")
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Sscanf(db.Status.Conditions[0].Message, "Job %s is not ready", &job.Name)
-		return err
-	})
-	job.ObjectMeta = metav1.ObjectMeta{Namespace: ns, Name: job.Name}
-	harness.Must(t, merge(t, job, `{"spec":{"activeDeadlineSeconds":1}}`))
-	harness.Eventually(t, "the migration has failed", func() error { return hasReason(t, db, "ChildFailed") })
-	if message := db.Status.Conditions[0].Message; !strings.Contains(message, "deadline") {
-		t.Errorf("the message %q does not name the cause", message)
-	}
-	app := &appsv1.Deployment{ObjectMeta: named(ns, "shop-app")}
-	if !read(t, app) || app.Generation != 1 {
-		t.Errorf("the application was deleted or changed: %v", app)
-	}
+	// A pod with an invalid image never starts, so a short deadline makes its Job fail.
+	harness.Must(t, mergePatch(t, db, `{"spec":{"image":"Not An Image"}}`))
+	job := awaitMigration(t, db)
+	harness.Must(t, mergePatch(t, job, `{"spec":{"activeDeadlineSeconds":1}}`))
+
+	awaitReadyReason(t, db, "ChildFailed")
+	expect.Contains(t, "message", db.Status.Conditions[0].Message, "deadline")
+	app := &appsv1.Deployment{ObjectMeta: objectMeta(ns, "shop-app")}
+	mustRead(t, app)
+	expect.Equal(t, "generation of the application", app.Generation, 1)
 
 	migrationsRunOneAtATime(t, db)
 }
 
-// migrationsRunOneAtATime changes the image of a Database that has a complete and a failed Job.
+// migrationsRunOneAtATime checks that a stuck migration holds back the next one until it is
+// deleted. The Database must already have one complete and one failed Job.
 func migrationsRunOneAtATime(t *testing.T, db *reconciler.Database) {
-	ctx, ns := t.Context(), db.Namespace
-	awaitedJob := func(image string) (name string) {
-		harness.Must(t, merge(t, db, `{"spec":{"image":"`+image+`"}}`))
-		harness.Eventually(t, "a migration runs", func() error {
-			if err := hasReason(t, db, "ChildNotReady"); err != nil {
-				return err
-			}
-			_, err := fmt.Sscanf(db.Status.Conditions[0].Message, "Job %s is not ready", &name)
-			return err
-		})
-		return name
+	harness.Must(t, mergePatch(t, db, `{"spec":{"image":"Bad Image 1"}}`))
+	stuck := awaitMigration(t, db)
+
+	harness.Must(t, mergePatch(t, db, `{"spec":{"image":"Bad Image 2"}}`))
+	expect.Equal(t, "Job that the Database waits for", awaitMigration(t, db).Name, stuck.Name)
+	if images := jobImages(t, db.Namespace); len(images) != 3 {
+		t.Fatalf("got Jobs for %q, want only the complete, the failed and the stuck one", images)
 	}
 
-	first, second := awaitedJob("Bad Image 1"), awaitedJob("Bad Image 2") // such pods never start
-	var jobs batchv1.JobList
-	harness.Must(t, live.List(ctx, &jobs, client.InNamespace(ns)))
-	if second != first || len(jobs.Items) != 3 {
-		t.Fatalf("the Database waits for %s, and has %d Jobs; want %s and 3", second, len(jobs.Items), first)
-	}
-
-	harness.Must(t, merge(t, db, `{"spec":{"image":"shop:2"}}`))
-	harness.Eventually(t, "the operator has seen the good image", func() error { return hasReason(t, db, "ChildNotReady") })
-	stuck := &batchv1.Job{ObjectMeta: named(ns, first)}
-	harness.Must(t, live.Delete(ctx, stuck, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	harness.Must(t, mergePatch(t, db, `{"spec":{"image":"shop:2"}}`))
+	awaitReadyReason(t, db, "ChildNotReady")
+	background := client.PropagationPolicy(metav1.DeletePropagationBackground)
+	harness.Must(t, live.Delete(t.Context(), stuck, background))
 	waitUntilReady(t, db)
 }

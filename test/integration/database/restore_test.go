@@ -4,6 +4,7 @@
 package database_test
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
@@ -11,47 +12,67 @@ import (
 )
 
 // namespacedKinds are those of a Database and its children, in the order of a restore.
-var namespacedKinds = [][2]string{
-	{"v1", "Secret"}, {"v1", "PersistentVolumeClaim"}, {"v1", "ServiceAccount"}, {"v1", "Service"}, {"apps/v1", "StatefulSet"},
-	{"apps/v1", "Deployment"}, {"batch/v1", "Job"}, {"autoscaling/v2", "HorizontalPodAutoscaler"}, {"data.example.com/v1", "Database"},
+var namespacedKinds = []metav1.TypeMeta{
+	{APIVersion: "v1", Kind: "Secret"},
+	{APIVersion: "v1", Kind: "PersistentVolumeClaim"},
+	{APIVersion: "v1", Kind: "ServiceAccount"},
+	{APIVersion: "v1", Kind: "Service"},
+	{APIVersion: "apps/v1", Kind: "StatefulSet"},
+	{APIVersion: "apps/v1", Kind: "Deployment"},
+	{APIVersion: "batch/v1", Kind: "Job"},
+	{APIVersion: "autoscaling/v2", Kind: "HorizontalPodAutoscaler"},
+	{APIVersion: "data.example.com/v1", Kind: "Database"},
 }
 
-// objects returns all objects of those kinds in the namespace.
-func (w *world) objects() (all []unstructured.Unstructured) {
+// listObjects returns all objects of those kinds in the namespace.
+func (f *dataFixture) listObjects() (all []unstructured.Unstructured) {
 	for _, kind := range namespacedKinds {
 		var list unstructured.UnstructuredList
-		list.SetAPIVersion(kind[0])
-		list.SetKind(kind[1] + "List")
-		harness.Must(w, live.List(w.Context(), &list, client.InNamespace(w.ns)))
+		list.SetAPIVersion(kind.APIVersion)
+		list.SetKind(kind.Kind + "List")
+		harness.Must(f, live.List(f.Context(), &list, client.InNamespace(f.ns)))
 		all = append(all, list.Items...)
 	}
 	return all
 }
 
-// restore goes on in a new namespace with copies of the objects. Like a backup tool, it drops owner references, status and Jobs.
-func (w *world) restore() {
-	w.Log("restore")
-	w.checkData()
-	backup := w.objects()
-	w.ns = newNamespace(w.T)
+// restore is a step of TestNoDataIsLost. Like a backup tool, it copies the objects to a new
+// namespace, except for Jobs and terminating objects. The test continues in that namespace.
+func (f *dataFixture) restore() {
+	f.Log("restore")
+	f.checkData()
+	backup := f.listObjects()
+
+	f.ns = createNamespace(f.T)
 	for _, obj := range backup {
 		if obj.GetKind() == "Job" || obj.GetDeletionTimestamp() != nil {
 			continue
 		}
-		restored := &unstructured.Unstructured{Object: obj.DeepCopy().Object}
-		delete(restored.Object, "metadata")
-		delete(restored.Object, "status")
-		unstructured.RemoveNestedField(restored.Object, "spec", "volumeName")
-		restored.SetNamespace(w.ns)
-		restored.SetName(obj.GetName())
-		restored.SetLabels(obj.GetLabels())
-		restored.SetFinalizers(obj.GetFinalizers())
-		if obj.GetKind() != "PersistentVolumeClaim" { // those of a claim say that it is bound
-			restored.SetAnnotations(obj.GetAnnotations())
-		}
-		harness.Must(w, client.IgnoreAlreadyExists(live.Create(w.Context(), restored)))
-		if _, known := w.claims[obj.GetName()]; known {
-			w.claims[obj.GetName()] = restored.GetUID()
+		restored := restoredCopy(&obj, f.ns)
+		// The cluster may already have created the default ServiceAccount.
+		harness.Must(f, client.IgnoreAlreadyExists(live.Create(f.Context(), restored)))
+
+		// From now on, it is the copy of a PVC that must not be lost.
+		if _, known := f.pvcUIDs[obj.GetName()]; known {
+			f.pvcUIDs[obj.GetName()] = restored.GetUID()
 		}
 	}
+}
+
+// restoredCopy returns obj as a backup tool would restore it: without its UID, owner references
+// and status, and not bound to a volume.
+func restoredCopy(obj *unstructured.Unstructured, namespace string) *unstructured.Unstructured {
+	restored := obj.DeepCopy()
+	delete(restored.Object, "metadata")
+	delete(restored.Object, "status")
+	unstructured.RemoveNestedField(restored.Object, "spec", "volumeName")
+
+	restored.SetNamespace(namespace)
+	restored.SetName(obj.GetName())
+	restored.SetLabels(obj.GetLabels())
+	restored.SetFinalizers(obj.GetFinalizers())
+	if obj.GetKind() != "PersistentVolumeClaim" { // a PVC's annotations say that it is bound
+		restored.SetAnnotations(obj.GetAnnotations())
+	}
+	return restored
 }

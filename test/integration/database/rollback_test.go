@@ -20,23 +20,23 @@ import (
 // old migration must not run again, because it could fail on the new tables and block the rollback.
 func TestRollbackRunsNoMigration(t *testing.T) {
 	t.Parallel()
-	ns := newNamespace(t)
-	operate(t, ns)
-	db := shop(ns)
+	ns := createNamespace(t)
+	startOperator(t, ns)
+	db := newDatabase(ns)
 	db.Spec.MaxReplicas = 3
 	harness.Must(t, live.Create(t.Context(), db))
 	waitUntilReady(t, db)
 	firstMigration := jobUIDs(t, ns)["shop:1"]
 
-	app := &appsv1.Deployment{ObjectMeta: named(ns, "shop-app")}
+	app := &appsv1.Deployment{ObjectMeta: objectMeta(ns, "shop-app")}
 	setImageAndWait := func(image string) {
-		harness.Must(t, merge(t, db, `{"spec":{"image":"`+image+`"}}`))
+		harness.Must(t, mergePatch(t, db, `{"spec":{"image":"`+image+`"}}`))
 		harness.Within(t, harness.Timeout, "the Deployment has "+image, func() bool {
-			return read(t, app) && app.Spec.Template.Spec.Containers[0].Image == image
+			return readIfExists(t, app) && app.Spec.Template.Spec.Containers[0].Image == image
 		})
 	}
 	const neverReady = `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}}}`
-	harness.Must(t, merge(t, app, neverReady))
+	harness.Must(t, mergePatch(t, app, neverReady))
 	setImageAndWait("shop:2")
 
 	setImageAndWait("shop:1")
@@ -44,9 +44,9 @@ func TestRollbackRunsNoMigration(t *testing.T) {
 	expect.Equal(t, "UID of the old image's migration", jobUIDs(t, ns)["shop:1"], firstMigration)
 
 	// An unwanted autoscaler does not wait for the rollout, or it would fight over the replicas.
-	harness.Must(t, merge(t, db, `{"spec":{"maxReplicas":null}}`))
+	harness.Must(t, mergePatch(t, db, `{"spec":{"maxReplicas":null}}`))
 	harness.Within(t, harness.Timeout, "the autoscaler is pruned", func() bool {
-		return !read(t, &autoscalingv2.HorizontalPodAutoscaler{ObjectMeta: named(ns, "shop-app")})
+		return !readIfExists(t, &autoscalingv2.HorizontalPodAutoscaler{ObjectMeta: objectMeta(ns, "shop-app")})
 	})
 }
 

@@ -12,22 +12,31 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// With the default podManagementPolicy, Kubernetes would wait for the broken pod for ever.
+// When a broken pod template of the server's StatefulSet is repaired, its pod is replaced. With the
+// default podManagementPolicy, Kubernetes would wait forever for the broken pod to become ready.
 func TestBrokenServerPodIsReplaced(t *testing.T) {
 	t.Parallel()
-	ns := newNamespace(t)
-	operate(t, ns)
-	db := shop(ns)
+	ns := createNamespace(t)
+	startOperator(t, ns)
+	db := newDatabase(ns)
 	harness.Must(t, live.Create(t.Context(), db))
 	waitUntilReady(t, db)
-	server, pod := &appsv1.StatefulSet{ObjectMeta: named(ns, "shop-server")}, &corev1.Pod{ObjectMeta: named(ns, "shop-server-0")}
+
+	// This annotation makes the simulated kubelet fail to start a pod.
+	const (
+		breakTemplate  = `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"image-pull-error"}}}}}`
+		repairTemplate = `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":null}}}}}`
+	)
 	isBroken := func() bool {
-		pod.Annotations = nil
-		return read(t, pod) && pod.Annotations["wherry.dev/simulate"] != ""
+		pod := &corev1.Pod{ObjectMeta: objectMeta(ns, "shop-server-0")}
+		return readIfExists(t, pod) && pod.Annotations["wherry.dev/simulate"] != ""
 	}
-	harness.Must(t, merge(t, server, `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"image-pull-error"}}}}}`))
+	server := &appsv1.StatefulSet{ObjectMeta: objectMeta(ns, "shop-server")}
+	harness.Must(t, mergePatch(t, server, breakTemplate))
 	harness.Within(t, harness.Timeout, "the pod is broken", isBroken)
-	harness.Must(t, merge(t, server, `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":null}}}}}`))
+
+	harness.Must(t, mergePatch(t, server, repairTemplate))
+
 	harness.Within(t, harness.Timeout, "the pod is replaced", func() bool { return !isBroken() })
 	waitUntilReady(t, db)
 }
