@@ -4,14 +4,11 @@
 package examples_test
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,30 +16,38 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// TestService runs examples/service, an HTTP server that reports the phases of pods from a cache.
+// With --controller, it also logs pods that have failed.
 func TestService(t *testing.T) {
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binaries, "github.com/wherry-dev/wherry/examples/service").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	harness.Must(t, buildExample("service"))
+
 	t.Run("a cached client alone", func(t *testing.T) { testService(t, false) })
 	t.Run("with a controller", func(t *testing.T) { testService(t, true) })
+
 	t.Run("without a permission", func(t *testing.T) {
-		p := startWith(t, changedKubeconfig(t, func(c *clientcmdapi.Config) { c.AuthInfos["x"].Impersonate = "nobody" }), "service")
-		p.eventually("the log says why", func() error { return contains(p, "pods is forbidden") })
-		p.interrupt()
+		unauthorized := changedKubeconfig(t, func(c *clientcmdapi.Config) {
+			c.AuthInfos[kubeconfigEntry].Impersonate = "nobody"
+		})
+
+		p := startExampleWithKubeconfig(t, unauthorized, "service")
+
+		p.awaitOutput("pods is forbidden")
+		p.stopGracefully()
 	})
+
 	t.Run("without a server", func(t *testing.T) {
-		address := freeAddress(t)
-		p := startWith(t, changedKubeconfig(t, func(c *clientcmdapi.Config) { c.Clusters["x"].Server = "https://" + address }), "service")
-		select {
-		case <-p.exited:
-		case <-time.After(timeout):
-			t.Fatal("it still runs")
-		}
-		harness.Must(t, contains(p, "connection refused"))
+		unreachable := changedKubeconfig(t, func(c *clientcmdapi.Config) {
+			c.Clusters[kubeconfigEntry].Server = "https://" + freeAddress(t)
+		})
+
+		p := startExampleWithKubeconfig(t, unreachable, "service")
+
+		p.awaitExit()
+		expect.Contains(t, "output", p.output.String(), "connection refused")
 	})
 }
 
@@ -56,72 +61,69 @@ func changedKubeconfig(t *testing.T, change func(*clientcmdapi.Config)) string {
 	return path
 }
 
-func contains(p *program, text string) error {
-	if !strings.Contains(p.said.String(), text) {
-		return fmt.Errorf("the output lacks %q", text)
-	}
-	return nil
+// createPendingPod creates the pod "web" in a new namespace. The server has no node to run it.
+func createPendingPod(t *testing.T) *corev1.Pod {
+	t.Helper()
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "service-"}}
+	harness.Must(t, live.Create(t.Context(), ns))
+	web := metav1.ObjectMeta{Namespace: ns.Name, Name: "web"}
+	harness.Must(t, live.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: web}))
+
+	pod := &corev1.Pod{ObjectMeta: web, Spec: corev1.PodSpec{
+		ServiceAccountName: "web",
+		Containers:         []corev1.Container{{Name: "web", Image: "web"}},
+	}}
+	harness.Must(t, live.Create(t.Context(), pod))
+	return pod
 }
 
+// testService checks that the service's answers follow a pod until it is deleted.
 func testService(t *testing.T, withController bool) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "service-"}}
-	check(live.Create(t.Context(), ns))
-	check(live.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "web"}}))
-	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "web"},
-		Spec:       corev1.PodSpec{ServiceAccountName: "web", Containers: []corev1.Container{{Name: "web", Image: "web"}}},
-	}
-	check(live.Create(t.Context(), pod))
-
+	pod := createPendingPod(t)
 	address := freeAddress(t)
-	p := start(t, "service", "--address="+address, fmt.Sprint("--controller=", withController))
-	answers := func(namespace, want string) error {
-		code, body, err := get("http://"+address+"/pods/"+namespace, "")
-		if err == nil && (code != http.StatusOK || body != want+"\n") {
-			return fmt.Errorf("got %d %s, want %s", code, body, want)
+	flags := []string{"--address=" + address, fmt.Sprint("--controller=", withController)}
+	checkPhases := func(namespace, want string) error {
+		code, body, err := httpGet("http://"+address+"/pods/"+namespace, "")
+		if err != nil {
+			return err
 		}
-		return err
+		if code != http.StatusOK || body != want+"\n" {
+			return fmt.Errorf("got %d %s, want 200 %s", code, body, want)
+		}
+		return nil
 	}
-	p.eventually("it listens", func() error { return answers("absent", "{}") })
-	check(answers(ns.Name, `{"web":"Pending"}`))
+
+	// As soon as the service answers at all, its cache has the existing pod.
+	p := startExample(t, "service", flags...)
+	p.eventually("it listens", func() error { return checkPhases("absent", "{}") })
+	harness.Must(t, checkPhases(pod.Namespace, `{"web":"Pending"}`))
 
 	pod.Status.Phase, pod.Status.Reason = corev1.PodFailed, "OutOfLuck"
-	check(live.Status().Update(t.Context(), pod))
-	p.eventually("the new phase", func() error { return answers(ns.Name, `{"web":"Failed"}`) })
+	harness.Must(t, live.Status().Update(t.Context(), pod))
+	p.eventually("it reports the failure", func() error { return checkPhases(pod.Namespace, `{"web":"Failed"}`) })
 	if withController {
-		p.eventually("the controller logs to slog", func() error { return contains(p, "reason=OutOfLuck") })
+		p.awaitOutput("reason=OutOfLuck") // in the format of the service's slog logger
 	}
-	check(live.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	p.eventually("the deletion", func() error { return answers(ns.Name, "{}") })
 
-	code, page, err := get("http://"+address+"/metrics", "")
-	check(err)
-	for name, want := range map[string]bool{
-		"go_goroutines ": true, "rest_client_requests_total{": true, "wherry_cache_reads_total{": true,
+	harness.Must(t, live.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+	p.eventually("it forgets the pod", func() error { return checkPhases(pod.Namespace, "{}") })
+
+	// One page has the metrics of both the process and the library.
+	code, page, err := httpGet("http://"+address+"/metrics", "")
+	harness.Must(t, err)
+	expect.Equal(t, "status of /metrics", code, http.StatusOK)
+	for linePrefix, wantPresent := range map[string]bool{
+		"go_goroutines ":                      true,
+		"rest_client_requests_total{":         true,
+		"wherry_cache_reads_total{":           true,
 		"controller_runtime_reconcile_total{": withController,
 	} {
-		if code != http.StatusOK || strings.Contains(page, "\n"+name) != want {
-			t.Errorf("the metrics have status %d; want 200, and %s to be there: %t", code, name, want)
-		}
+		expect.Equal(t, "/metrics has "+linePrefix, strings.Contains(page, "\n"+linePrefix), wantPresent)
 	}
 
-	second := start(t, "service", "--address="+address, fmt.Sprint("--controller=", withController))
-	p.eventually("a second service on that address ends", func() error {
-		select {
-		case <-second.exited:
-			return nil
-		default:
-			return errors.New("it still runs")
-		}
-	})
-	if second.cmd.ProcessState.ExitCode() != 1 || !strings.Contains(second.said.String(), "listen tcp "+address) {
-		t.Errorf("it ended with %v; output:\n%s", second.cmd.ProcessState, second.said)
-	}
-	p.interrupt()
+	// A second service cannot listen on the same address, and exits.
+	second := startExample(t, "service", flags...)
+	expect.Equal(t, "exit code of the second service", second.awaitExit(), 1)
+	expect.Contains(t, "output of the second service", second.output.String(), "listen tcp "+address)
+	p.stopGracefully()
 }
