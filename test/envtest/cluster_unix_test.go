@@ -6,30 +6,41 @@
 package envtest_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"testing"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
+// Environment.Cluster needs the embedded API server. If a setting selects a stock kube-apiserver
+// instead, Start fails and names that setting.
 func TestClusterNamesTheSettingThatPreventsIt(t *testing.T) {
-	for setting, set := range map[string]func(*testing.T, *envtest.Environment, string){
-		"KUBEBUILDER_ASSETS":    func(t *testing.T, _ *envtest.Environment, folder string) { t.Setenv("KUBEBUILDER_ASSETS", folder) },
-		"BinaryAssetsDirectory": func(_ *testing.T, env *envtest.Environment, folder string) { env.BinaryAssetsDirectory = folder },
-		"TEST_ASSET_KUBE_APISERVER": func(t *testing.T, _ *envtest.Environment, folder string) {
-			t.Setenv("TEST_ASSET_KUBE_APISERVER", filepath.Join(folder, "kube-apiserver"))
-			t.Setenv("TEST_ASSET_ETCD", filepath.Join(folder, "etcd"))
+	for setting, selectBinariesIn := range map[string]func(*testing.T, *envtest.Environment, string){
+		"KUBEBUILDER_ASSETS": func(t *testing.T, _ *envtest.Environment, dir string) {
+			t.Setenv("KUBEBUILDER_ASSETS", dir)
+		},
+		"BinaryAssetsDirectory": func(_ *testing.T, env *envtest.Environment, dir string) {
+			env.BinaryAssetsDirectory = dir
+		},
+		"TEST_ASSET_KUBE_APISERVER": func(t *testing.T, _ *envtest.Environment, dir string) {
+			t.Setenv("TEST_ASSET_KUBE_APISERVER", filepath.Join(dir, "kube-apiserver"))
+			t.Setenv("TEST_ASSET_ETCD", filepath.Join(dir, "etcd"))
 		},
 	} {
 		t.Run(setting, func(t *testing.T) {
-			folder, _ := binaries(t, "etcd", "kube-apiserver")
+			fakeBinariesDir, _ := binaries(t, "etcd", "kube-apiserver")
 			t.Setenv("KUBEBUILDER_ASSETS", "")
 			env := &envtest.Environment{Cluster: true}
-			set(t, env, folder)
+			selectBinariesIn(t, env, fakeBinariesDir)
 
 			_, err := env.Start()
 
-			says(t, err, "Environment.Cluster", "named by "+setting, filepath.Join(folder, "kube-apiserver"))
+			message := fmt.Sprint(err)
+			expect.Contains(t, "error", message, "Environment.Cluster")
+			expect.Contains(t, "error", message, "named by "+setting)
+			expect.Contains(t, "error", message, filepath.Join(fakeBinariesDir, "kube-apiserver"))
 		})
 	}
 }

@@ -4,24 +4,24 @@
 package komega_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest/komega"
 )
 
-// withMessage is an object that has a protobuf message, as Istio's types have.
-type withMessage struct {
+// protobufObject is an object that has a protobuf message, as Istio's types have.
+type protobufObject struct {
 	corev1.ConfigMap
 	Spec any `json:"spec"`
 }
 
-// newWithMessage takes a generated message from Prometheus. Using a message fills in its unexported
-// fields with pointers that form cycles.
-func newWithMessage(t *testing.T, help string, used bool) *withMessage {
+// newProtobufObject returns an object whose spec is a Prometheus MetricFamily with the given help
+// text. Once a message has been used, its unexported fields hold pointers that form cycles.
+func newProtobufObject(t *testing.T, help string, used bool) *protobufObject {
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "size", Help: help}))
@@ -33,22 +33,30 @@ func newWithMessage(t *testing.T, help string, used bool) *withMessage {
 	if used {
 		_ = families[0].String()
 	}
-	return &withMessage{Spec: families[0]}
+	return &protobufObject{Spec: families[0]}
 }
 
+// EqualObject compares protobuf messages by their content, whatever their internal state.
 func TestEqualObjectWithProtobufMessages(t *testing.T) {
-	for _, used := range []bool{false, true} {
-		matcher := komega.EqualObject(newWithMessage(t, "a", used))
-		if equal, err := matcher.Match(newWithMessage(t, "a", true)); !equal || err != nil {
-			t.Errorf("equal messages, used %t: got %t and %v, want true", used, equal, err)
-		}
+	const used, unused = true, false
+	for name, state := range map[string]bool{"used message": used, "unused message": unused} {
+		t.Run(name, func(t *testing.T) {
+			matcher := komega.EqualObject(newProtobufObject(t, "a", state))
+			same, different := newProtobufObject(t, "a", used), newProtobufObject(t, "b", used)
 
-		other := newWithMessage(t, "b", true)
-		if equal, err := matcher.Match(other); equal || err != nil {
-			t.Fatalf("different messages, used %t: got %t and %v, want false", used, equal, err)
-		}
-		if got, want := matcher.FailureMessage(other), "differ in:\n    spec.help: \"b\", want \"a\"\nExpected"; !strings.Contains(got, want) {
-			t.Errorf("different messages, used %t: got %q, want %q", used, got, want)
-		}
+			matches, err := matcher.Match(same)
+			expect.ErrorIs(t, "Match of the same content", err, nil)
+			expect.Equal(t, "the same content matches", matches, true)
+
+			matches, err = matcher.Match(different)
+			expect.ErrorIs(t, "Match of different content", err, nil)
+			if matches {
+				t.Fatal("different content matches, want a mismatch")
+			}
+
+			// "Expected" begins the next section, so spec.help is the only listed difference.
+			const want = "differ in:\n    spec.help: \"b\", want \"a\"\nExpected"
+			expect.Contains(t, "failure message", matcher.FailureMessage(different), want)
+		})
 	}
 }

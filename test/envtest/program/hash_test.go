@@ -7,61 +7,70 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// identify returns what selects a binary to download, and what keeps one up to date.
-func identify(t *testing.T, s source) (id, stamp string) {
+// hashAndStamp returns the two fingerprints of the API server's source. The hash selects a prebuilt
+// binary to download, and the stamp tells whether a local binary is out of date.
+func hashAndStamp(t *testing.T, clone source) (hash, stamp string) {
 	t.Helper()
-	id, err := s.id()
+	hash, err := clone.id()
 	must(t, err)
-	stamp, err = s.stamp()
+	stamp, err = clone.stamp()
 	must(t, err)
-	return id, stamp
+	return hash, stamp
 }
 
+// Only files that can affect the binary change the fingerprints. Others must not cause a rebuild.
 func TestWhichFilesChangeTheHash(t *testing.T) {
-	for name, want := range map[string]bool{
-		"main.go": true, "go.mod": true, "LDFLAGS": true, "default.pgo": true,
-		"server/a_darwin.go": true, "server/a.s": true, "server/embedded.yaml": true, "server/bin/a.go": true,
+	buildInputs := []string{
+		"main.go", "go.mod", "LDFLAGS", "default.pgo",
+		"server/a_darwin.go", "server/a.s", "server/embedded.yaml",
+		"server/bin/a.go", // Only the top-level bin holds build output.
+	}
+	otherFiles := []string{
+		"README.md", "server/DESIGN.md", "LICENSE", "go.sum",
+		".DS_Store", "server/.DS_Store", "._main.go", ".idea/a.xml", "main.go~",
+		"x_test.go", "server/testdata/a.go", "bin/apiserver", "server.test", "cpu.prof",
+	}
+	for _, name := range slices.Concat(buildInputs, otherFiles) {
+		clone := tree(t, "one") // a small module that stands in for the API server
+		oldHash, oldStamp := hashAndStamp(t, clone)
 
-		"README.md": false, "server/DESIGN.md": false, "LICENSE": false, "go.sum": false,
-		".DS_Store": false, "server/.DS_Store": false, "._main.go": false, ".idea/a.xml": false, "main.go~": false,
-		"x_test.go": false, "server/testdata/a.go": false, "bin/apiserver": false, "server.test": false, "cpu.prof": false,
-	} {
-		s := tree(t, "one")
-		oldID, oldStamp := identify(t, s)
-		must(t, os.MkdirAll(filepath.Join(s.folder, filepath.Dir(name)), 0o700))
-		write(t, s.folder, map[string]string{name: "changed"})
+		must(t, os.MkdirAll(filepath.Join(clone.folder, filepath.Dir(name)), 0o700))
+		write(t, clone.folder, map[string]string{name: "changed"})
 
-		id, stamp := identify(t, s)
-		if got := id != oldID; got != want {
-			t.Errorf("%s changes the hash: got %t, want %t", name, got, want)
-		}
-		if got := stamp != oldStamp; got != want {
-			t.Errorf("%s outdates the binary: got %t, want %t", name, got, want)
-		}
+		hash, stamp := hashAndStamp(t, clone)
+		wantChange := slices.Contains(buildInputs, name)
+		expect.Equal(t, name+" changes the hash", hash != oldHash, wantChange)
+		expect.Equal(t, name+" changes the stamp", stamp != oldStamp, wantChange)
 	}
 }
 
+// Git may check files out with CRLF on Windows, where the released binary must still be found.
 func TestLineEndingsDoNotChangeTheHash(t *testing.T) {
-	s := tree(t, "one")
-	want, _ := identify(t, s)
+	clone := tree(t, "one")
+	want, _ := hashAndStamp(t, clone)
+
 	for name, text := range files("one") {
-		write(t, s.folder, map[string]string{name: strings.ReplaceAll(text, "\n", "\r\n")})
+		write(t, clone.folder, map[string]string{name: strings.ReplaceAll(text, "\n", "\r\n")})
 	}
 
-	if got, _ := identify(t, s); got != want {
-		t.Errorf("with CRLF, got %s, want %s", got, want)
-	}
+	got, _ := hashAndStamp(t, clone)
+	expect.Equal(t, "hash with CRLF", got, want)
 }
 
 // The hash covers one directory, so the server must take no code from the rest of the repository.
 func TestServerReplacesNoModuleWithADirectory(t *testing.T) {
 	mod, err := os.ReadFile("../../apiserver/go.mod")
 	must(t, err)
-	if line := regexp.MustCompile(`.*=> "?[./].*`).Find(mod); line != nil {
+
+	replacedByDirectory := regexp.MustCompile(`.*=> "?[./].*`)
+	if line := replacedByDirectory.Find(mod); line != nil {
 		t.Errorf("test/apiserver/go.mod has %q, which sourceID does not cover", line)
 	}
 }

@@ -4,7 +4,7 @@
 package program
 
 import (
-	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -12,7 +12,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
+
+// The API server binary is downloaded if its source is that of a release, and compiled otherwise.
+// The binaries in these tests print where they came from, such as "released" or "compiled".
 
 const (
 	releaseTag  = "v0.10.0"
@@ -26,11 +31,12 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// offer fills dir as BuildFor does, with a script that prints says. It returns the checksum.
-func offer(t *testing.T, dir, says string) string {
+// writePrebuilt fills dir as BuildFor does, with a script that prints output. It returns the
+// checksum.
+func writePrebuilt(t *testing.T, dir, output string) string {
 	t.Helper()
 	must(t, os.MkdirAll(dir, 0o700))
-	write(t, dir, map[string]string{"script": "#!/bin/sh\nprintf " + says + "\n"})
+	write(t, dir, map[string]string{"script": "#!/bin/sh\nprintf " + output + "\n"})
 	must(t, pack(filepath.Join(dir, "script"), filepath.Join(dir, thisBinary)))
 	must(t, writeChecksums(dir))
 
@@ -39,133 +45,184 @@ func offer(t *testing.T, dir, says string) string {
 	return findChecksum(string(list), thisBinary)
 }
 
+// findAndRun downloads or compiles the binary, and runs it. It returns the binary's output, and the
+// messages that the user saw before.
+func findAndRun(t *testing.T, s source) (output, messages string) {
+	t.Helper()
+	_, output, messages = found(t, s)
+	return output, messages
+}
+
 // releaseFixture is a clone whose source is that of a release, and the host of that release.
 type releaseFixture struct {
 	source
-	host   *httptest.Server
-	served string // the host's directory
+	host    *httptest.Server
+	hostDir string // the directory that the host serves
 }
 
 func newReleaseFixture(t *testing.T) *releaseFixture {
-	alone(t)
+	alone(t) // Use an empty cache.
 	t.Setenv(EnvPrebuilt, "")
-	f := &releaseFixture{source: tree(t, "compiled"), served: t.TempDir()}
-	f.host = httptest.NewServer(http.FileServer(http.Dir(f.served)))
-	t.Cleanup(f.host.Close)
+	fixture := &releaseFixture{source: tree(t, "compiled"), hostDir: t.TempDir()}
+	fixture.host = httptest.NewServer(http.FileServer(http.Dir(fixture.hostDir)))
+	t.Cleanup(fixture.host.Close)
 
-	id, err := f.id()
+	id, err := fixture.id()
 	must(t, err)
-	sum := offer(t, filepath.Join(f.served, releaseTag), "released")
-	f.release = release{Address: f.host.URL, Tag: releaseTag, Source: id, Checksums: map[string]string{thisBinary: sum}}
-	return f
+	sum := writePrebuilt(t, filepath.Join(fixture.hostDir, releaseTag), "released")
+	fixture.release = release{
+		Address: fixture.host.URL, Tag: releaseTag, Source: id,
+		Checksums: map[string]string{thisBinary: sum},
+	}
+	return fixture
 }
 
 // useModule replaces the clone with a version from a module proxy.
-func (f *releaseFixture) useModule(t *testing.T, version, says string) {
-	publish(t, version, files(says))
-	f.folder, f.version = "", version
+func (fixture *releaseFixture) useModule(t *testing.T, version, output string) {
+	publish(t, version, files(output))
+	fixture.folder, fixture.version = "", version
 }
 
+// Whichever version the source has, the released binary is used as long as the files are the same.
 func TestReleaseIsDownloaded(t *testing.T) {
 	for name, version := range map[string]string{"clone": "", "tag": releaseTag, "later commit": laterCommit} {
 		for _, location := range []string{"unset", "release page", "mirror"} {
 			t.Run(name+"/"+location, func(t *testing.T) {
-				f := newReleaseFixture(t)
+				fixture := newReleaseFixture(t)
 				if version != "" {
-					f.useModule(t, version, "compiled")
+					fixture.useModule(t, version, "compiled")
 				}
-				t.Setenv(EnvPrebuilt, map[string]string{"release page": f.host.URL, "mirror": f.served}[location])
+				locations := map[string]string{"unset": "", "release page": fixture.host.URL, "mirror": fixture.hostDir}
+				t.Setenv(EnvPrebuilt, locations[location])
 
-				if _, says, told := found(t, f.source); says != "released" || strings.Count(told, "\n") != 1 {
-					t.Errorf("got the binary %q after %q, want the released one after one line", says, told)
-				}
+				output, messages := findAndRun(t, fixture.source)
+
+				expect.Equal(t, "binary", output, "released")
+				expect.Equal(t, "lines in "+messages, strings.Count(messages, "\n"), 1)
 			})
 		}
 	}
 }
 
+// If the release cannot be used, one line gives the reason, and then the binary is compiled.
 func TestReleaseCannotBeUsed(t *testing.T) {
 	const differs = "differs from that of release " + releaseTag
-	for _, c := range []struct {
-		name, why string
-		change    func(*testing.T, *releaseFixture)
+	tests := map[string]struct {
+		change     func(*testing.T, *releaseFixture)
+		wantReason string
 	}{
-		{"changed clone", differs, func(t *testing.T, f *releaseFixture) { write(t, f.folder, files("compiled anew")) }},
-		{"changed commit", differs, func(t *testing.T, f *releaseFixture) { f.useModule(t, laterCommit, "compiled anew") }},
-		{"changed and vendored clone of the tag, with a mirror", differs, func(t *testing.T, f *releaseFixture) {
-			f.version = releaseTag
-			write(t, f.folder, files("compiled anew"))
-			t.Setenv(EnvPrebuilt, f.served)
-		}},
-		{"another platform", "has no " + thisBinary, func(_ *testing.T, f *releaseFixture) { clear(f.release.Checksums) }},
-		{"no network", "dial", func(_ *testing.T, f *releaseFixture) { f.host.Close() }},
-		{"missing file", "404", func(t *testing.T, f *releaseFixture) { must(t, os.RemoveAll(f.served)) }},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			f := newReleaseFixture(t)
-			c.change(t, f)
+		"changed clone": {
+			change: func(t *testing.T, fixture *releaseFixture) {
+				write(t, fixture.folder, files("compiled anew"))
+			},
+			wantReason: differs,
+		},
+		"changed commit": {
+			change: func(t *testing.T, fixture *releaseFixture) {
+				fixture.useModule(t, laterCommit, "compiled anew")
+			},
+			wantReason: differs,
+		},
+		"changed and vendored clone of the tag, with a mirror": {
+			change: func(t *testing.T, fixture *releaseFixture) {
+				fixture.version = releaseTag
+				write(t, fixture.folder, files("compiled anew"))
+				t.Setenv(EnvPrebuilt, fixture.hostDir)
+			},
+			wantReason: differs,
+		},
+		"another platform": {
+			change:     func(_ *testing.T, fixture *releaseFixture) { clear(fixture.release.Checksums) },
+			wantReason: "has no " + thisBinary,
+		},
+		"no network": {
+			change:     func(_ *testing.T, fixture *releaseFixture) { fixture.host.Close() },
+			wantReason: "dial",
+		},
+		"missing file": {
+			change:     func(t *testing.T, fixture *releaseFixture) { must(t, os.RemoveAll(fixture.hostDir)) },
+			wantReason: "404",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			fixture := newReleaseFixture(t)
+			tc.change(t, fixture)
 
-			_, says, told := found(t, f.source)
-			_, why, _ := strings.Cut(told, "cannot be downloaded: ")
-			why, next, _ := strings.Cut(why, "\n")
-			if !strings.HasPrefix(says, "compiled") || !strings.Contains(why, c.why) || !strings.HasPrefix(next, building) {
-				t.Errorf("got the binary %q after %q, want a compiled one after one line with %q", says, told, c.why)
+			output, messages := findAndRun(t, fixture.source)
+
+			expect.Contains(t, "binary", output, "compiled")
+			_, rest, _ := strings.Cut(messages, "cannot be downloaded: ")
+			reason, nextLines, _ := strings.Cut(rest, "\n")
+			expect.Contains(t, "reason", reason, tc.wantReason)
+			if !strings.HasPrefix(nextLines, building) {
+				t.Errorf("the reason is followed by %q, want %q", nextLines, building)
 			}
 		})
 	}
 }
 
+// The checksum recorded in the source decides, not the one on the host. So a binary that was
+// replaced or added on the host is rejected, however the host's address is spelt.
 func TestReleaseIsCheckedAgainstTheRecord(t *testing.T) {
-	f := newReleaseFixture(t)
-	offer(t, filepath.Join(f.served, releaseTag), "replaced")
-	offer(t, filepath.Join(f.served, f.release.Source), "added")
+	fixture := newReleaseFixture(t)
+	writePrebuilt(t, filepath.Join(fixture.hostDir, releaseTag), "replaced")
+	writePrebuilt(t, filepath.Join(fixture.hostDir, fixture.release.Source), "added")
 
-	for _, location := range []string{"", f.host.URL, f.host.URL + "/", strings.Replace(f.host.URL, "//", "//me:password@", 1)} {
+	withPassword := strings.Replace(fixture.host.URL, "//", "//me:password@", 1)
+	for _, location := range []string{"", fixture.host.URL, fixture.host.URL + "/", withPassword} {
 		t.Setenv(EnvPrebuilt, location)
-		if _, err := f.find(t.Context(), io.Discard); !errors.Is(err, errChecksum) {
-			t.Errorf("%s=%s: got %v, want %v", EnvPrebuilt, location, err, errChecksum)
-		}
+
+		_, err := fixture.find(t.Context(), io.Discard)
+
+		expect.ErrorIs(t, EnvPrebuilt+"="+location, err, errChecksum)
 	}
 }
 
+// Directories of binaries that users have built with release 0.9.0 are still found by their names.
 func TestExistingDirectoriesOfBinaries(t *testing.T) {
 	clone := t.TempDir()
-	write(t, clone, map[string]string{"README.md": "page\n", "go.sum": "", "main.go": "package main\n", "x_test.go": ""})
+	write(t, clone, map[string]string{
+		"README.md": "page\n", "go.sum": "", "main.go": "package main\n", "x_test.go": "",
+	})
+	const oldHashOfClone = "source-c59eee5571a7"
 
-	for name, c := range map[string]struct {
-		source
-		dir string // as release 0.9.0 names it
+	for name, tc := range map[string]struct {
+		source source
+		dir    string
 	}{
-		"clone":                       {source{folder: clone}, "source-c59eee5571a7"},
-		"own build of a release":      {source{version: releaseTag}, releaseTag},
-		"commit":                      {source{version: laterCommit}, laterCommit},
-		"vendored clone":              {source{folder: clone, version: "v0.1.0"}, "v0.1.0"},
-		"vendored clone that is gone": {source{version: "v0.1.0"}, "v0.1.0"},
+		"clone":                       {source: source{folder: clone}, dir: oldHashOfClone},
+		"own build of a release":      {source: source{version: releaseTag}, dir: releaseTag},
+		"commit":                      {source: source{version: laterCommit}, dir: laterCommit},
+		"vendored clone":              {source: source{folder: clone, version: "v0.1.0"}, dir: "v0.1.0"},
+		"vendored clone that is gone": {source: source{version: "v0.1.0"}, dir: "v0.1.0"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.release = newReleaseFixture(t).release
+			tc.source.release = newReleaseFixture(t).release
 			shared := t.TempDir()
-			offer(t, filepath.Join(shared, c.dir), "shared")
+			writePrebuilt(t, filepath.Join(shared, tc.dir), "shared")
 			t.Setenv(EnvPrebuilt, shared)
-			t.Setenv("PATH", "")
+			t.Setenv("PATH", "") // The go command must not be needed.
 
-			if _, says, told := found(t, c.source); says != "shared" {
-				t.Errorf("got the binary %q after %q, want the shared one", says, told)
-			}
+			output, _ := findAndRun(t, tc.source)
+
+			expect.Equal(t, "binary", output, "shared")
 		})
 	}
 }
 
+// These versions only accompany a replace directive. Whatever a proxy has under them must not be
+// run.
 func TestPlaceholderVersionsAreNotDownloaded(t *testing.T) {
 	for _, version := range []string{"v0.1.0", "v0.0.0-00010101000000-000000000000"} {
-		f := newReleaseFixture(t)
-		f.useModule(t, version, "a stranger's")
+		fixture := newReleaseFixture(t)
+		fixture.useModule(t, version, "a stranger's")
 
-		for _, recorded := range []release{{}, f.release} {
+		for _, recorded := range []release{{}, fixture.release} {
 			_, err := source{version: version, release: recorded}.find(t.Context(), io.Discard)
-			if err == nil || !strings.Contains(err.Error(), "leads to no clone") {
-				t.Errorf("%s with the release %q: got %v, want an error about the missing clone", version, recorded.Tag, err)
-			}
+
+			what := fmt.Sprintf("error for %s with the release %q", version, recorded.Tag)
+			expect.Contains(t, what, fmt.Sprint(err), "leads to no clone")
 		}
 	}
 }

@@ -5,6 +5,7 @@ package program
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 const (
@@ -58,51 +61,81 @@ func dialSlowHost(t *testing.T, parts []part) func(context.Context, string, stri
 	}
 }
 
+// A download gives up after 10 seconds without a connection. Once connected, it tolerates a minute
+// of silence, because a proxy may be scanning the file, and tells the user after 10 seconds.
 func TestSilenceDuringADownload(t *testing.T) {
-	const (
-		host     = "http://127.0.0.1"
-		long     = 59 * time.Second
-		redirect = "HTTP/1.1 302 Found\r\nContent-Length: 0\r\nLocation: http://" + unreachable + "\r\n\r\n"
-		stalled  = "nothing was received for 1m0s"
-		offline  = "no connection within 10s"
-	)
-	for _, c := range []struct {
-		name, address, proxy string
-		answer               []part
-		want                 string // the content, or a part of the error
-		took                 time.Duration
-		notices              int
-	}{
-		{"short silence", host, "", []part{{9 * time.Second, okHeader + "whole"}}, "whole", 9 * time.Second, 0},
-		{"scan before the header", host, "", []part{{long, okHeader + "whole"}}, "whole", long, 1},
-		{"scan after the header", host, "", []part{{long, okHeader}, {long, "whole"}}, "whole", 2 * long, 2},
-		{"scan before the last byte", host, "", []part{{0, okHeader + "whol"}, {long, "e"}}, "whole", long, 1},
-		{"no answer", host, "", nil, stalled, time.Minute, 1},
-		{"no end", host, "", []part{{0, okHeader + "whol"}}, stalled, time.Minute, 1},
-		{"no network", "http://" + unreachable, "", nil, offline, 10 * time.Second, 0},
-		{"redirect to a blocked host", host, "", []part{{0, redirect}}, offline, 10 * time.Second, 0},
-		{"local proxy without a network", "https://" + unreachable, "127.0.0.1:3128", nil, offline, 10 * time.Second, 0},
-	} {
-		t.Run(c.name, func(t *testing.T) {
+	for name, tc := range silenceCases {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				transport := &http.Transport{DialContext: dialSlowHost(t, c.answer), DisableKeepAlives: true}
-				if c.proxy != "" {
-					transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: c.proxy})
+				transport := &http.Transport{DialContext: dialSlowHost(t, tc.answer), DisableKeepAlives: true}
+				if tc.proxy != "" {
+					transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: tc.proxy})
 				}
-				p := &prebuilt{url: c.address, client: &http.Client{Transport: transport}}
+				downloader := &prebuilt{
+					url:    cmp.Or(tc.url, "http://127.0.0.1"),
+					client: &http.Client{Transport: transport},
+				}
+				var messages strings.Builder
+				start := time.Now()
 
-				var told strings.Builder
-				begun := time.Now()
-				content, err := p.read(t.Context(), thisBinary, &told)
+				content, err := downloader.read(t.Context(), thisBinary, &messages)
 
-				got, took := fmt.Sprintf("%s %v", content, err), time.Since(begun)
-				if !strings.Contains(got, c.want) || took != c.took {
-					t.Errorf("got %q after %v, want %q after %v", got, took, c.want, c.took)
+				if tc.wantErr == "" {
+					expect.ErrorIs(t, "read", err, nil)
+					expect.Equal(t, "content", string(content), "whole")
+				} else {
+					expect.Contains(t, "error", fmt.Sprint(err), tc.wantErr)
 				}
-				if notices := strings.Count(told.String(), "waiting 50s more"); notices != c.notices {
-					t.Errorf("got %d notices, want %d, in %q", notices, c.notices, &told)
-				}
+				expect.Equal(t, "duration", time.Since(start), tc.wantDuration)
+				expect.Equal(t, "notices", strings.Count(messages.String(), "waiting 50s more"), tc.wantNotices)
 			})
 		})
 	}
+}
+
+const (
+	scanTime       = 59 * time.Second // just within the limit
+	stalledMessage = "nothing was received for 1m0s"
+	offlineMessage = "no connection within 10s"
+)
+
+var silenceCases = map[string]struct {
+	url, proxy   string // by default, a reachable host without a proxy
+	answer       []part
+	wantErr      string
+	wantDuration time.Duration
+	wantNotices  int
+}{
+	"short silence": {
+		answer:       []part{{silence: 9 * time.Second, text: okHeader + "whole"}},
+		wantDuration: 9 * time.Second,
+	},
+	"scan before the header": {
+		answer:       []part{{silence: scanTime, text: okHeader + "whole"}},
+		wantDuration: scanTime, wantNotices: 1,
+	},
+	"scan after the header": {
+		answer:       []part{{silence: scanTime, text: okHeader}, {silence: scanTime, text: "whole"}},
+		wantDuration: 2 * scanTime, wantNotices: 2,
+	},
+	"scan before the last byte": {
+		answer:       []part{{text: okHeader + "whol"}, {silence: scanTime, text: "e"}},
+		wantDuration: scanTime, wantNotices: 1,
+	},
+	"no answer": {wantErr: stalledMessage, wantDuration: time.Minute, wantNotices: 1},
+	"no end": {
+		answer:  []part{{text: okHeader + "whol"}},
+		wantErr: stalledMessage, wantDuration: time.Minute, wantNotices: 1,
+	},
+	"no network": {url: "http://" + unreachable, wantErr: offlineMessage, wantDuration: 10 * time.Second},
+	"redirect to a blocked host": {
+		answer: []part{
+			{text: "HTTP/1.1 302 Found\r\nContent-Length: 0\r\nLocation: http://" + unreachable + "\r\n\r\n"},
+		},
+		wantErr: offlineMessage, wantDuration: 10 * time.Second,
+	},
+	"local proxy without a network": {
+		url: "https://" + unreachable, proxy: "127.0.0.1:3128",
+		wantErr: offlineMessage, wantDuration: 10 * time.Second,
+	},
 }
