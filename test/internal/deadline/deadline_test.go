@@ -8,54 +8,81 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-type endsAt struct {
+// testWithDeadline is a test that reports the given deadline.
+type testWithDeadline struct {
 	testing.TB
-	end time.Time
+	deadline time.Time
 }
 
-func (e endsAt) Deadline() (time.Time, bool) { return e.end, true }
+func (t testWithDeadline) Deadline() (time.Time, bool) { return t.deadline, true }
 
+// setTimeout sets go test's -timeout flag.
 func setTimeout(t *testing.T, timeout time.Duration) {
 	if err := flag.Set("test.timeout", timeout.String()); err != nil {
 		t.Fatal(err)
 	}
 }
 
+// Limit shortens a wait so that a reserve of up to 5 seconds is left before go test's -timeout.
+// Grace, which is for cleanup, may use part of the reserve. Near reports that waits are out of
+// time.
 func TestLimits(t *testing.T) {
 	defer setTimeout(t, timeoutFlag())
-	const s, usual = time.Second, 2 * time.Minute
-	for _, c := range []struct {
-		name                           string
-		timeout, elapsed, limit, grace time.Duration
-		learned, near                  bool
+	const requested = 2 * time.Minute
+	tests := map[string]struct {
+		timeout, elapsed     time.Duration
+		exact                bool // The deadline comes from a test, and is not estimated from the flag.
+		wantLimit, wantGrace time.Duration
+		wantNear             bool
 	}{
-		{name: "no timeout", limit: usual, grace: usual},
-		{name: "enough time", timeout: 600 * s, limit: usual, grace: usual},
-		{name: "editor", timeout: 60 * s, elapsed: 10 * s, limit: 45 * s, grace: 47 * s},
-		{name: "editor, learned", learned: true, timeout: 60 * s, elapsed: 10 * s, limit: 45 * s, grace: 47 * s},
-		{name: "short timeout", timeout: 6 * s, limit: 5 * s, grace: 5400 * time.Millisecond},
-		{name: "last seconds", learned: true, timeout: 60 * s, elapsed: 58 * s, grace: s, near: true},
-		{name: "last seconds by the estimate", timeout: 600 * s, elapsed: 598 * s, limit: 30 * s, grace: 30 * s, near: true},
-		{name: "after the tests", learned: true, timeout: 60 * s, elapsed: 61 * s, limit: usual, grace: usual},
-	} {
+		"no timeout":  {wantLimit: requested, wantGrace: requested},
+		"enough time": {timeout: 10 * time.Minute, wantLimit: requested, wantGrace: requested},
+		"50 seconds left by the estimate": {
+			timeout: time.Minute, elapsed: 10 * time.Second,
+			wantLimit: 45 * time.Second, wantGrace: 47 * time.Second,
+		},
+		"exactly 50 seconds left": {
+			timeout: time.Minute, elapsed: 10 * time.Second, exact: true,
+			wantLimit: 45 * time.Second, wantGrace: 47 * time.Second,
+		},
+		"a short timeout has a smaller reserve": {
+			timeout:   6 * time.Second,
+			wantLimit: 5 * time.Second, wantGrace: 5400 * time.Millisecond,
+		},
+		"within the reserve, cleanup gets half of the rest": {
+			timeout: time.Minute, elapsed: 58 * time.Second, exact: true,
+			wantLimit: 0, wantGrace: time.Second, wantNear: true,
+		},
+		"an estimate may be wrong, so it still allows short waits": {
+			timeout: 600 * time.Second, elapsed: 598 * time.Second,
+			wantLimit: 30 * time.Second, wantGrace: 30 * time.Second, wantNear: true,
+		},
+		"a past deadline means that the tests have ended": {
+			timeout: time.Minute, elapsed: 61 * time.Second, exact: true,
+			wantLimit: requested, wantGrace: requested,
+		},
+	}
+	for name, tc := range tests {
 		synctest.Test(t, func(t *testing.T) {
-			// TestMain starts a server before the flags are parsed.
+			// Simulate a TestMain that waits before the flags are parsed. That time does not count.
 			Learn(nil)
 			setTimeout(t, 0)
 			time.Sleep(time.Hour)
-			Limit(usual)
+			Limit(requested)
 
-			setTimeout(t, c.timeout)
-			if c.learned {
-				Learn(endsAt{t, time.Now().Add(c.timeout)})
+			setTimeout(t, tc.timeout)
+			if tc.exact {
+				Learn(testWithDeadline{TB: t, deadline: time.Now().Add(tc.timeout)})
 			}
-			time.Sleep(c.elapsed)
-			if Limit(usual) != c.limit || Grace(usual) != c.grace || Near() != c.near {
-				t.Errorf("%s: got the limit %v, the grace %v and near=%v, want %v, %v and %v",
-					c.name, Limit(usual), Grace(usual), Near(), c.limit, c.grace, c.near)
-			}
+			time.Sleep(tc.elapsed)
+
+			expect.Equal(t, name+": Limit", Limit(requested), tc.wantLimit)
+			expect.Equal(t, name+": Grace", Grace(requested), tc.wantGrace)
+			expect.Equal(t, name+": Near", Near(), tc.wantNear)
 		})
 	}
 }

@@ -9,50 +9,70 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// slowSetUp names the variable that makes TestMain take setUpTime.
 const (
-	slowSetUp = "WHERRY_TEST_SLOW_SETUP"
-	setUpTime = 3 * time.Second
+	// setUpVariable is set in a child process, whose TestMain then takes setUpTime.
+	setUpVariable = "WHERRY_TEST_SLOW_SETUP"
+	setUpTime     = 3 * time.Second
+	childTimeout  = 5 * time.Minute
+
+	// The values of setUpVariable.
+	onlyWaits   = "only waits"
+	parsesFlags = "parses the flags"
 )
 
+// TestMain records these for the test.
 var (
 	limitInSetUp = Never
 	runBegan     time.Time
 )
 
 func TestMain(m *testing.M) {
-	if form := os.Getenv(slowSetUp); form != "" {
-		if form == "parses the flags" {
-			flag.Parse()
-			limitInSetUp = Limit(Never)
-		}
+	switch os.Getenv(setUpVariable) {
+	case onlyWaits:
+		time.Sleep(setUpTime)
+	case parsesFlags:
+		flag.Parse()
+		limitInSetUp = Limit(Never)
 		time.Sleep(setUpTime)
 	}
 	runBegan = time.Now()
 	m.Run()
 }
 
+// go test's -timeout starts with m.Run, so the estimated deadline must not count a slow TestMain.
+// The test runs itself in child processes that have such a TestMain.
 func TestTimeoutCountsFromRun(t *testing.T) {
-	if os.Getenv(slowSetUp) == "" {
-		for _, form := range []string{"only waits", "parses the flags"} {
-			child := exec.CommandContext(t.Context(), os.Args[0], "-test.timeout=5m", "-test.run=^"+t.Name()+"$")
-			child.Env = append(os.Environ(), slowSetUp+"="+form)
-			if out, err := child.CombinedOutput(); err != nil {
-				t.Errorf("TestMain %s: %v\n%s", form, err, out)
-			}
-		}
+	if os.Getenv(setUpVariable) != "" {
+		checkDeadlineInChild(t)
 		return
 	}
 
-	time.Sleep(time.Second) // this does count
-	got := time.Now().Add(Limit(Never))
-	want := runBegan.Add(5*time.Minute - maxReserve)
-	if early := want.Sub(got); early >= setUpTime-time.Second/2 || early < -time.Second/2 {
-		t.Errorf("a wait ends at %v, want about %v", got, want)
+	for _, setUp := range []string{onlyWaits, parsesFlags} {
+		child := exec.CommandContext(t.Context(), os.Args[0],
+			"-test.timeout="+childTimeout.String(), "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), setUpVariable+"="+setUp)
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Errorf("with a TestMain that %s: %v\n%s", setUp, err, out)
+		}
 	}
-	if limitInSetUp != Never {
-		t.Errorf("a wait in TestMain has the limit %v, want none", limitInSetUp)
+}
+
+func checkDeadlineInChild(t *testing.T) {
+	const tolerance = time.Second / 2
+	time.Sleep(time.Second) // Unlike the setup, this time must count.
+
+	waitEnds := time.Now().Add(Limit(Never))
+
+	want := runBegan.Add(childTimeout - maxReserve)
+	if early := want.Sub(waitEnds); early >= setUpTime-tolerance {
+		t.Errorf("a wait ends %v too early, so the setup was counted", early)
 	}
+	if late := waitEnds.Sub(want); late > tolerance {
+		t.Errorf("a wait ends %v too late, want at most %v", late, tolerance)
+	}
+	expect.Equal(t, "limit of a wait in TestMain", limitInSetUp, Never)
 }

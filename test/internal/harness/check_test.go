@@ -9,9 +9,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// recorder keeps the failure of a test.
+// recorder records a fatal failure, instead of ending the test.
 type recorder struct {
 	testing.TB
 	failure string
@@ -20,26 +22,28 @@ type recorder struct {
 func (r *recorder) Fatal(args ...any)                 { r.failure = fmt.Sprint(args...) }
 func (r *recorder) Fatalf(format string, args ...any) { r.failure = fmt.Sprintf(format, args...) }
 
-// TestChecksCanFail guards all integration tests: with a check that never fails, they would assert nothing.
+// All integration tests rely on these helpers. If one could not fail, they would assert nothing.
 func TestChecksCanFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		broken := errors.New("broken")
+		brokenErr := errors.New("broken")
+
+		test := &recorder{TB: t}
+		Must(test, nil, nil)
+		expect.Equal(t, "Must without an error", test.failure, "")
+		Must(test, nil, brokenErr)
+		expect.Equal(t, "Must with an error", test.failure, "broken")
+
+		test = &recorder{TB: t}
 		soon := time.Now().Add(time.Second)
-		for i, c := range []struct {
-			check func(testing.TB)
-			want  string
-		}{
-			{func(t testing.TB) { Must(t, nil, nil) }, ""},
-			{func(t testing.TB) { Must(t, nil, broken) }, "broken"},
-			{func(t testing.TB) { Within(t, time.Minute, "ready", func() bool { return time.Now().After(soon) }) }, ""},
-			{func(t testing.TB) { Within(t, time.Second, "ready", func() bool { return false }) }, "timed out after 1s: ready"},
-			{func(t testing.TB) { Eventually(t, "ready", func() error { return nil }) }, ""},
-			{func(t testing.TB) { Eventually(t, "ready", func() error { return broken }) }, "timed out after 1m0s: ready: broken"},
-		} {
-			r := &recorder{TB: t}
-			if c.check(r); r.failure != c.want {
-				t.Errorf("case %d: got the failure %q, want %q", i, r.failure, c.want)
-			}
-		}
+		Within(test, time.Minute, "ready", func() bool { return time.Now().After(soon) })
+		expect.Equal(t, "Within that succeeds in time", test.failure, "")
+		Within(test, time.Second, "ready", func() bool { return false })
+		expect.Equal(t, "Within that never succeeds", test.failure, "timed out after 1s: ready")
+
+		test = &recorder{TB: t}
+		Eventually(test, "ready", func() error { return nil })
+		expect.Equal(t, "Eventually that succeeds", test.failure, "")
+		Eventually(test, "ready", func() error { return brokenErr })
+		expect.Equal(t, "Eventually that never succeeds", test.failure, "timed out after 1m0s: ready: broken")
 	})
 }

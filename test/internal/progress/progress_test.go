@@ -7,25 +7,38 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// On a terminal, a progress line is erased by the next write or by Clear. In a file, all lines
+// stay.
 func TestWriter(t *testing.T) {
+	// All but "ok" are progress lines, which are recognized by their prefix.
 	lines := []string{"... one\n", "... two\n", "ok\n", "building the API server program: package 3\n"}
-	erased := func(line string) string { return wrapOff + strings.TrimSpace(line) + wrapOn + erase }
-	for terminal, want := range map[bool]string{
-		false: strings.Join(lines, ""),
-		true:  erased(lines[0]) + erased(lines[1]) + "ok\n" + erased(lines[3]),
-	} {
+	shownThenErased := func(text string) string { return wrapOff + text + wrapOn + erase }
+	tests := map[string]struct {
+		terminal bool
+		want     string
+	}{
+		"file": {want: strings.Join(lines, "")},
+		"terminal": {
+			terminal: true,
+			want: shownThenErased("... one") + shownThenErased("... two") + "ok\n" +
+				shownThenErased("building the API server program: package 3"),
+		},
+	}
+	for name, tc := range tests {
 		var out strings.Builder
-		w := &Writer{out: &out, terminal: terminal}
+		w := &Writer{out: &out, terminal: tc.terminal}
+
 		for _, line := range lines {
-			if n, err := io.WriteString(w, line); err != nil || n != len(line) {
-				t.Errorf("wrote %d bytes of %q: %v", n, line, err)
-			}
+			n, err := io.WriteString(w, line)
+			expect.ErrorIs(t, name+": Write", err, nil)
+			expect.Equal(t, name+": bytes written", n, len(line))
 		}
 		w.Clear()
-		if out.String() != want {
-			t.Errorf("terminal %t: got %q, want %q", terminal, &out, want)
-		}
+
+		expect.Equal(t, name+": output", out.String(), tc.want)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
@@ -101,30 +102,36 @@ func changedSpec(t *testing.T, call example, site *v1alpha1.Site) {
 	oneCall(t, call, site)
 }
 
+// The documentation contrasts two ways to store a Site's settings in a ConfigMap. createSettings
+// adds a ConfigMap with each call, which is wrong. applySettings always leaves exactly one.
 func TestOnlyTheRightExampleIsIdempotent(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		scenario scenario
-		call     example
-		want     []string // the image of each ConfigMap
-	}{
-		{"wrong, one call", oneCall, createSettings, []string{"v1"}},
-		{"wrong, three calls", threeCalls, createSettings, []string{"v1", "v1", "v1"}},
-		{"wrong, lost response", retryAfterLostResponse, createSettings, []string{"v1", "v1"}},
-		{"wrong, changed spec", changedSpec, createSettings, []string{"v1", "v2"}},
-
-		{"right, one call", oneCall, applySettings, []string{"v1"}},
-		{"right, three calls", threeCalls, applySettings, []string{"v1"}},
-		{"right, lost response", retryAfterLostResponse, applySettings, []string{"v1"}},
-		{"right, changed spec", changedSpec, applySettings, []string{"v2"}},
-	} {
+		// These list the image in each ConfigMap that exists afterwards.
+		wantCreated, wantApplied []string
+	}{{
+		name: "one call", scenario: oneCall,
+		wantCreated: []string{"v1"}, wantApplied: []string{"v1"},
+	}, {
+		name: "three calls", scenario: threeCalls,
+		wantCreated: []string{"v1", "v1", "v1"}, wantApplied: []string{"v1"},
+	}, {
+		name: "lost response", scenario: retryAfterLostResponse,
+		wantCreated: []string{"v1", "v1"}, wantApplied: []string{"v1"},
+	}, {
+		name: "changed spec", scenario: changedSpec,
+		wantCreated: []string{"v1", "v2"}, wantApplied: []string{"v2"},
+	}} {
 		t.Run(test.name, func(t *testing.T) {
-			site := newSite(t)
-			test.scenario(t, test.call, site)
-
-			if got := storedImages(t, site.Namespace); !slices.Equal(got, test.want) {
-				t.Errorf("the ConfigMaps have the images %q, want %q", got, test.want)
+			imagesAfter := func(call example) []string {
+				site := newSite(t)
+				test.scenario(t, call, site)
+				return storedImages(t, site.Namespace)
 			}
+
+			expect.Equal(t, "images with createSettings", imagesAfter(createSettings), test.wantCreated)
+			expect.Equal(t, "images with applySettings", imagesAfter(applySettings), test.wantApplied)
 		})
 	}
 }
