@@ -6,40 +6,50 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestOldEtcdIsNotTaken has no go command in PATH, so an error about the build shows that one was tried.
+// A Kubernetes version with streaming lists needs etcd 3.5.13, so an older etcd must be replaced.
 func TestOldEtcdIsNotTaken(t *testing.T) {
+	// Without a go command, an attempt to build etcd shows as an error.
 	t.Setenv("PATH", t.TempDir())
-	for _, c := range []struct {
+	const triedToBuild = "build " + etcdPackage
+
+	for name, test := range map[string]struct {
 		minor     int
 		etcd      string
 		wantError string
 	}{
-		{29, "3.4.16", ""},
-		{34, "3.4.16", "build " + etcdPackage},
-		{34, "3.5.12", "build " + etcdPackage},
-		{34, "3.6.4", ""},
-		{34, "", "not an etcd version"},
+		"old Kubernetes":    {minor: 29, etcd: "3.4.16"},
+		"old etcd":          {minor: 34, etcd: "3.4.16", wantError: triedToBuild},
+		"one patch too old": {minor: 34, etcd: "3.5.12", wantError: triedToBuild},
+		"current etcd":      {minor: 34, etcd: "3.6.4"},
+		"no version":        {minor: 34, etcd: "", wantError: "not an etcd version"},
 	} {
-		folder := t.TempDir()
-		given := filepath.Join(folder, "etcd")
-		writeEcho(t, given, "etcd Version: "+c.etcd)
-		switch got, err := etcdFor(t.Context(), c.minor, folder, t.TempDir()); {
-		case c.wantError == "" && (got != given || err != nil):
-			t.Errorf("%+v: got %q, %v; want the etcd of the folder", c, got, err)
-		case c.wantError != "" && (err == nil || !strings.Contains(err.Error(), c.wantError)):
-			t.Errorf("%+v: got %q, %v", c, got, err)
-		}
+		t.Run(name, func(t *testing.T) {
+			folder := t.TempDir()
+			installed := filepath.Join(folder, "etcd")
+			writeProgramPrinting(t, installed, "etcd Version: "+test.etcd)
+
+			got, err := etcdFor(t.Context(), test.minor, folder, t.TempDir())
+
+			if test.wantError != "" {
+				expect.Contains(t, "error", fmt.Sprint(err), test.wantError)
+				return
+			}
+			harness.Must(t, err)
+			expect.Equal(t, "path of etcd", got, installed)
+		})
 	}
 }
 
+// A default run must test at least one Kubernetes version on etcd 3.6, as current clusters have it.
 func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", "")
@@ -48,23 +58,22 @@ func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 	harness.Must(t, err)
 	install := func(kubernetes, etcd string) {
 		bin := filepath.Join(cache, "wherry-stock", kubernetes, "bin")
-		writeEcho(t, filepath.Join(bin, "kube-apiserver"), "Kubernetes v"+kubernetes)
-		writeEcho(t, filepath.Join(bin, "etcd"), "etcd Version: "+etcd)
+		writeProgramPrinting(t, filepath.Join(bin, "kube-apiserver"), "Kubernetes v"+kubernetes)
+		writeProgramPrinting(t, filepath.Join(bin, "etcd"), "etcd Version: "+etcd)
 	}
+
 	for _, kubernetes := range testedVersions {
 		install(kubernetes, "3.5.21")
 	}
 	_, err = findReleases(t.Context(), t.TempDir())
-	if err == nil || !strings.Contains(err.Error(), "etcd 3.6 or later") {
-		t.Errorf("with etcd 3.5 alone: got %v, want an error", err)
-	}
+	expect.Contains(t, "error with only etcd 3.5", fmt.Sprint(err), "etcd 3.6 or later")
 	install(testedVersions[len(testedVersions)-1], "3.6.0")
 	_, err = findReleases(t.Context(), t.TempDir())
 	harness.Must(t, err)
 }
 
-// writeEcho writes a program that prints a line.
-func writeEcho(t *testing.T, name, line string) {
+// writeProgramPrinting writes a program that prints a line.
+func writeProgramPrinting(t *testing.T, name, line string) {
 	t.Helper()
 	harness.Must(t, os.MkdirAll(filepath.Dir(name), 0o700))
 	harness.Must(t, os.WriteFile(name, []byte("#!/bin/sh\necho '"+line+"'\n"), 0o700))

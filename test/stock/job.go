@@ -19,16 +19,16 @@ import (
 )
 
 const (
-	// jobsAtOnce is more than a small machine has processors, because tests mostly wait.
+	// jobsAtOnce exceeds the CPU count of a small machine, because the tests mostly wait.
 	jobsAtOnce = 4
-	// silence is the time without output after which the progress is printed.
-	silence = 30 * time.Second
+	// progressInterval is the time without output after which the progress is printed.
+	progressInterval = 30 * time.Second
 )
 
-// build compiles the tests into the folder work, once for all releases.
-func (s suite) build(ctx context.Context, work string) (program string, err error) {
+// build compiles the suite's test binary into workDir, and returns its path. All releases share it.
+func (s suite) build(ctx context.Context, workDir string) (program string, err error) {
 	fmt.Printf("building test/%s\n", s.dir)
-	program = filepath.Join(work, filepath.Base(s.dir)+".test")
+	program = filepath.Join(workDir, filepath.Base(s.dir)+".test")
 	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", program)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, os.Stdout, os.Stderr
 	cmd.Env = compiler.WithFewerCollections(cmd.Environ())
@@ -42,8 +42,8 @@ func (s suite) build(ctx context.Context, work string) (program string, err erro
 type job struct {
 	suite
 	release
-	program string
-	pattern string // selects tests
+	program string // path of the test binary
+	pattern string // as for go test -run
 }
 
 // result is the outcome of a job.
@@ -54,23 +54,31 @@ type result struct {
 	err    error
 }
 
+// run runs the suite's short tests, except those that are omitted on the job's release.
 func (j job) run(ctx context.Context) result {
 	var skip []string
 	for _, o := range j.omissions(j.minor) {
+		// Anchor each level of the name: TestA/b becomes ^TestA$/^b$.
 		skip = append(skip, "^"+strings.ReplaceAll(regexp.QuoteMeta(o.name), "/", "$/^")+"$")
 	}
-	cmd := exec.CommandContext(ctx, j.program, "-test.v", "-test.short", "-test.timeout=15m", "-test.parallel=12",
+
+	cmd := exec.CommandContext(ctx, j.program,
+		"-test.v", "-test.short", "-test.timeout=15m", "-test.parallel=12",
 		"-test.run="+j.pattern, "-test.skip="+strings.Join(skip, "|"))
 	cmd.Dir, cmd.Env = j.dir, append(compiler.WithFewerCollections(os.Environ()), j.environment()...)
 	cmd.WaitDelay = 10 * time.Second // for programs that a test has left running
-	begun := time.Now()
+
+	start := time.Now()
 	output, err := cmd.CombinedOutput()
-	return result{job: j, output: string(output), took: time.Since(begun).Round(time.Second), err: err}
+	return result{job: j, output: string(output), took: time.Since(start).Round(time.Second), err: err}
 }
 
-// noteworthy matches what is printed of a job that passed: skipped tests with their reasons, and comparisons.
+// noteworthy matches the lines that are shown even if a job passes: skipped tests with their
+// reasons, and comparisons with controller-runtime.
 var noteworthy = regexp.MustCompile(`(?m)^(.*_test\.go:\d+: .*\n)? *--- SKIP.*|^.* with controller-runtime$`)
 
+// print prints the whole output of a failed job or a summary of a passed one, and the omitted
+// tests.
 func (r result) print() {
 	if r.err != nil {
 		fmt.Printf("%sFAIL  1.%d  test/%s  %s: %v\n", r.output, r.minor, r.dir, r.took, r.err)
@@ -80,6 +88,7 @@ func (r result) print() {
 			fmt.Println(lines)
 		}
 	}
+
 	for _, o := range r.omissions(r.minor) {
 		fmt.Printf("    skipped: %s: %s\n", o.name, o.reason)
 	}
@@ -87,33 +96,41 @@ func (r result) print() {
 
 // failures returns the failed tests of a failed job.
 func (r result) failures(ctx context.Context) []failure.Failure {
-	root, _ := filepath.Abs("..") // it only picks the place from a stack
-	t := failure.Transcript{Root: root, Package: "./test/" + r.dir, Command: "make test-stock " + envFolders + "=" + failure.Quote(r.folder)}
+	root, _ := filepath.Abs("..") // only used to find our own frames in a stack trace
+	transcript := failure.Transcript{
+		Root:    root,
+		Package: "./test/" + r.dir,
+		Command: "make test-stock " + envFolders + "=" + failure.Quote(r.folder),
+	}
 
 	convert := exec.CommandContext(ctx, "go", "tool", "test2json")
 	convert.Stdin = strings.NewReader(r.output)
 	events, err := convert.Output()
 	if err != nil {
-		t.Events = []failure.Event{{Action: "output", Output: r.output}}
-		return t.Failures()
+		// Without events for single tests, report the output as a failure of the package.
+		transcript.Events = []failure.Event{{Action: "output", Output: r.output}}
+		return transcript.Failures()
 	}
 
 	for line := range strings.Lines(string(events)) {
 		var e failure.Event
 		if json.Unmarshal([]byte(line), &e) == nil {
-			t.Events = append(t.Events, e)
+			transcript.Events = append(transcript.Events, e)
 		}
 	}
-	return t.Failures()
+	return transcript.Failures()
 }
 
-// runJobs runs the jobs and prints their results. It returns the number of passed tests, and the failures.
+// runJobs runs the jobs and prints their results. It returns the number of passed tests, and the
+// failures.
 func runJobs(ctx context.Context, jobs []job) (passed int, failures []failure.Failure) {
 	results := make(chan result)
 	for started, ended := 0, 0; ended < len(jobs); {
+		// Start jobs until jobsAtOnce are running.
 		for ; started < min(len(jobs), ended+jobsAtOnce); started++ {
 			go func(j job) { results <- j.run(ctx) }(jobs[started])
 		}
+
 		select {
 		case r := <-results:
 			ended++
@@ -122,7 +139,7 @@ func runJobs(ctx context.Context, jobs []job) (passed int, failures []failure.Fa
 			if r.err != nil {
 				failures = append(failures, r.failures(ctx)...)
 			}
-		case <-time.After(silence):
+		case <-time.After(progressInterval):
 			fmt.Printf("... %d of %d packages have finished\n", ended, len(jobs))
 		}
 	}

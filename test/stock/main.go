@@ -1,13 +1,16 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command stock is what make test-stock runs: the short integration tests and the scenarios of test/bench/stock, on real
-// kube-apiserver and etcd programs. It takes them from the folder in WHERRY_STOCK, or from several folders that are separated as in
-// PATH. Without that variable it installs the tested versions with micromamba. From Kubernetes 1.34 on, an etcd that is too old
-// for streamed lists is replaced by one that is built from source. Without WHERRY_STOCK, it fails unless one version
-// runs on etcd 3.6 or later.
+// Command stock implements make test-stock. It runs the short integration tests and the scenarios
+// of test/bench/stock on unmodified ("stock") kube-apiserver and etcd binaries.
 //
-// Packages that test little of the wire run only on the oldest version, unless they are named. ./test/... names all.
+// WHERRY_STOCK names the directories with those binaries, separated as in PATH. If it is unset, the
+// command installs the tested versions with micromamba, and fails unless one of them runs on etcd
+// 3.6 or later. From Kubernetes 1.34 on, an etcd that is too old for streaming lists is replaced by
+// one built from source.
+//
+// Packages that depend little on the server's version run only on the oldest one, unless they are
+// named as arguments. ./test/... names all. plan.go lists them, and the tests that are omitted.
 //
 //	go run ./stock [-oldest] [-run pattern] [./test/integration/cache ...]
 package main
@@ -42,6 +45,7 @@ func main() {
 	}
 }
 
+// run builds the tests of the packages, and runs those that match pattern on each release.
 func run(ctx context.Context, pattern string, packages []string) (err error) {
 	if _, err := os.Stat("stock/main.go"); err != nil {
 		return errors.New("run this in the test directory of a checkout, or use make test-stock")
@@ -50,13 +54,15 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 	if err != nil {
 		return err
 	}
-	work, err := os.MkdirTemp("", "wherry-stock-")
+
+	workDir, err := os.MkdirTemp("", "wherry-stock-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
-	begun := time.Now()
-	releases, err := findReleases(ctx, work)
+	defer func() { err = errors.Join(err, os.RemoveAll(workDir)) }()
+
+	start := time.Now()
+	releases, err := findReleases(ctx, workDir)
 	if err != nil {
 		return err
 	}
@@ -65,9 +71,10 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 			fmt.Printf("skipped: test/%s: %s\n", o.name, o.reason)
 		}
 	}
+
 	var jobs []job
 	for _, s := range selected {
-		program, err := s.build(ctx, work)
+		program, err := s.build(ctx, workDir)
 		if err != nil {
 			return err
 		}
@@ -75,8 +82,9 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 			jobs = append(jobs, job{suite: s, release: r, program: program, pattern: pattern})
 		}
 	}
+
 	passed, failures := runJobs(ctx, jobs)
-	fmt.Printf("\n%d tests and cases passed in %s.\n", passed, time.Since(begun).Round(time.Second))
+	fmt.Printf("\n%d tests and cases passed in %s.\n", passed, time.Since(start).Round(time.Second))
 	switch {
 	case ctx.Err() != nil:
 		return errors.New(failure.Summary(failures) + "interrupted")

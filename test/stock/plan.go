@@ -15,8 +15,9 @@ import (
 type suite struct {
 	dir     string // relative to the folder test
 	omitted []omission
-	// oldestOnly is for suites whose requests other suites try on every release, or whose protocol is the same in all of them. The
-	// embedded server has the newest version, so they still run at both ends of the supported range.
+	// oldestOnly limits the suite to the oldest release. Set it if other suites send the same requests
+	// to every release, or if the protocol is the same in all. The embedded server has the newest
+	// version, so the suite still runs at both ends of the supported range.
 	oldestOnly bool
 }
 
@@ -24,24 +25,27 @@ type suite struct {
 type omission struct {
 	name   string
 	reason string
-	before int // if it is not zero, the test runs from this minor version of Kubernetes on
-	since  int // if it is not zero, the test runs on the minor versions before this one
+	before int // if set, omit the test only before this minor version of Kubernetes
+	since  int // if set, omit the test only from this minor version on
 }
 
+// Common reasons for omissions.
 const (
-	needsCluster   = "needs the scheduler, controllers and nodes of the embedded server"
-	needsSnapshots = "needs the snapshots of the embedded server"
-	needsCollector = "needs the garbage collector of the embedded server"
-	needsDeletion  = "needs the namespace controller of the embedded server"
-	needsCount     = "needs status.terminatingReplicas"
+	needsCluster             = "needs the scheduler, controllers and nodes of the embedded server"
+	needsSnapshots           = "needs the snapshots of the embedded server"
+	needsCollector           = "needs the garbage collector of the embedded server"
+	needsNamespaceController = "needs the namespace controller of the embedded server"
+	needsTerminatingReplicas = "needs status.terminatingReplicas"
 
+	// behaviour is the prefix of the ReplicaSet example's subtests.
 	behaviour = "TestBehaviour/ours/cases/"
 )
 
-// suites are the packages that need settings, the slowest first. All others in test/integration run in full on every release.
+// suites are the packages that need settings, the slowest first. All others in test/integration run
+// in full on every release.
 var suites = []suite{
 	{dir: "bench/stock", omitted: []omission{
-		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamsLists},
+		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamingListsMinor},
 		{name: "TestRestart/WatchList=false", reason: "this feature gate can no longer be turned off", since: 38},
 	}},
 	{dir: "integration/replicaset", oldestOnly: true, omitted: []omission{
@@ -51,13 +55,22 @@ var suites = []suite{
 		{name: behaviour + "deletion_with_orphans_leaves_the_pods_for_the_next_ReplicaSet", reason: needsCollector},
 		{name: behaviour + "foreground_deletion_deletes_the_pods_first,_and_they_are_not_replaced", reason: needsCollector},
 		{name: behaviour + "pods_can_be_moved_to_a_ReplicaSet_with_another_selector", reason: needsCollector},
-		{name: behaviour + "a_terminating_namespace_causes_no_ReplicaFailure_condition", reason: needsDeletion},
-		{name: behaviour + "a_terminating_pod_is_replaced_at_once_and_counted_as_terminating", reason: needsCount, before: 35},
-		{name: behaviour + "pods_with_finalizers_are_counted_as_terminating", reason: needsCount, before: 35},
-		{name: behaviour + "refused_deletions_are_reported_and_retried", reason: "needs ValidatingAdmissionPolicy", before: 30},
+		{name: behaviour + "a_terminating_namespace_causes_no_ReplicaFailure_condition", reason: needsNamespaceController},
+		{
+			name:   behaviour + "a_terminating_pod_is_replaced_at_once_and_counted_as_terminating",
+			reason: needsTerminatingReplicas, before: 35,
+		},
+		{
+			name:   behaviour + "pods_with_finalizers_are_counted_as_terminating",
+			reason: needsTerminatingReplicas, before: 35,
+		},
+		{
+			name:   behaviour + "refused_deletions_are_reported_and_retried",
+			reason: "needs ValidatingAdmissionPolicy", before: 30,
+		},
 	}},
 	{dir: "integration/cache", omitted: []omission{
-		{name: "TestTerminatingNamespace", reason: needsDeletion},
+		{name: "TestTerminatingNamespace", reason: needsNamespaceController},
 	}},
 	{dir: "integration/keep", omitted: []omission{
 		{name: "TestOldChildViolatesAPolicy", reason: "needs ValidatingAdmissionPolicy", before: 30},
@@ -72,7 +85,7 @@ var suites = []suite{
 	}},
 	{dir: "integration/hosted", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
-		{name: "TestNamespaceIsDeleted", reason: needsDeletion},
+		{name: "TestNamespaceIsDeleted", reason: needsNamespaceController},
 		{name: "TestRetainedDatabaseComesBack", reason: needsCollector},
 	}},
 	{dir: "integration/patterns", oldestOnly: true, omitted: []omission{
@@ -102,11 +115,15 @@ var suites = []suite{
 	{dir: "integration/webhook", oldestOnly: true},
 }
 
-// omittedSuites are the packages that do not run although they start a server or are in test/integration.
+// omittedSuites are the packages that do not run although they start a server or are in
+// test/integration.
 var omittedSuites = []omission{
 	{name: "integration/cluster", reason: needsCluster},
 	{name: "integration/situations", reason: needsCluster},
-	{name: "integration/conformance", reason: "compares with responses that were recorded on the embedded server's version of Kubernetes"},
+	{
+		name:   "integration/conformance",
+		reason: "compares with responses that were recorded on the embedded server's version of Kubernetes",
+	},
 	{name: "integration/debugpage", reason: "needs no API server"},
 	{name: "envtest", reason: "tests how the embedded server is built and started"},
 	{name: "fault", reason: needsSnapshots},
@@ -115,14 +132,16 @@ var omittedSuites = []omission{
 // omissions returns the tests that do not run on a version.
 func (s suite) omissions(minor int) []omission {
 	return slices.DeleteFunc(slices.Clone(s.omitted), func(o omission) bool {
-		return o.before != 0 && minor >= o.before || minor < o.since
+		newEnough := o.before != 0 && minor >= o.before
+		oldEnough := minor < o.since
+		return newEnough || oldEnough
 	})
 }
 
-// allSuites returns the listed suites, and one for each other folder in test/integration that is not omitted. The tests are below
-// the folder test.
-func allSuites(test fs.FS) ([]suite, error) {
-	files, err := fs.Glob(test, "integration/*/*_test.go")
+// allSuites returns the listed suites, and one for each other package in test/integration that is
+// not omitted. testDir is the repository's directory "test".
+func allSuites(testDir fs.FS) ([]suite, error) {
+	files, err := fs.Glob(testDir, "integration/*/*_test.go")
 	all := slices.Clone(suites)
 	for _, file := range files {
 		dir := path.Dir(file)
@@ -134,28 +153,33 @@ func allSuites(test fs.FS) ([]suite, error) {
 	return all, err
 }
 
-// selectSuites returns the suites in folders such as ./test/integration/cache, or all of them if there is none. A suite that is named
-// runs on every release, and ./test/... names all.
-func selectSuites(test fs.FS, folders []string) ([]suite, error) {
-	all, err := allSuites(test)
+// selectSuites returns the suites in folders such as ./test/integration/cache, or all of them if
+// there is none. A suite that is named runs on every release, and ./test/... names all.
+func selectSuites(testDir fs.FS, folders []string) ([]suite, error) {
+	all, err := allSuites(testDir)
 	if err != nil || len(folders) == 0 {
 		return all, err
 	}
+
 	var known []string
 	for i, s := range all {
 		all[i].oldestOnly = false
 		known = append(known, "./test/"+s.dir)
 	}
+
 	var selected []suite
 	for _, folder := range folders {
 		name := "./" + path.Clean(folder)
 		if name == "./test/..." {
 			return all, nil
 		}
-		// The folders of test/integration were once in test, and those names keep working.
-		i := slices.IndexFunc(known, func(k string) bool { return name == k || name == strings.Replace(k, "/integration/", "/", 1) })
+		// Accept ./test/cache as an alias of ./test/integration/cache.
+		i := slices.IndexFunc(known, func(k string) bool {
+			return name == k || name == strings.Replace(k, "/integration/", "/", 1)
+		})
 		if i < 0 {
-			return nil, fmt.Errorf("%s has no tests for a stock server: choose one of %s", folder, strings.Join(known, ", "))
+			return nil, fmt.Errorf("%s has no tests for a stock server: choose one of %s",
+				folder, strings.Join(known, ", "))
 		}
 		selected = append(selected, all[i])
 	}

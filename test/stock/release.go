@@ -16,20 +16,21 @@ import (
 )
 
 const (
-	// envFolders is the variable with the folders of the programs.
+	// envFolders names the environment variable that lists directories with kube-apiserver and etcd.
 	envFolders = "WHERRY_STOCK"
-	// installLimit is the time limit for installing one version.
-	installLimit = 10 * time.Minute
+	// installTimeout is the time limit for installing one version.
+	installTimeout = 10 * time.Minute
 
-	howToGet = "set " + envFolders + " to a directory with kube-apiserver and etcd, such as the one that `setup-envtest use -p path 1.34` " +
-		"prints; or leave it unset and install micromamba, which gets them from conda-forge"
+	installAdvice = "set " + envFolders + " to a directory with kube-apiserver and etcd, " +
+		"such as the one that `setup-envtest use -p path 1.34` prints; " +
+		"or leave it unset and install micromamba, which gets them from conda-forge"
 )
 
 // testedVersions are the versions of Kubernetes that are installed if no folder is named.
 var testedVersions = []string{"1.29", "1.34"}
 
-// launcher starts kube-apiserver for every suite. It moves the addresses that envtest leaves elsewhere to loopback, because a stock
-// server dials ClusterIPs.
+// launcher is the script through which envtest starts kube-apiserver. It puts the advertised
+// address and the Service range on loopback, because a stock server connects to ClusterIPs.
 const launcher = `#!/bin/sh
 export GOGC=300 # a start takes less CPU time
 exec "$KUBEBUILDER_ASSETS/kube-apiserver" "$@" --advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
@@ -49,27 +50,29 @@ func (r release) environment() []string {
 	return []string{
 		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + r.etcd,
 		"KUBEBUILDER_ASSETS=" + r.folder, "TEST_ASSET_KUBE_APISERVER=" + r.launcher,
-		// kube-apiserver cannot ask an old etcd for its progress, and fails a watch without a version unless it learns it in 3 s.
-		// A current etcd ignores this variable.
+		// kube-apiserver cannot ask an old etcd for its progress, and fails a watch without a
+		// version unless it learns it in 3 s. A current etcd ignores this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
 		"WHERRY_STOCK_SCENARIOS=true",
 	}
 }
 
-// findReleases returns the releases to test, and writes their launcher, and an etcd if they need one, to the folder work.
-func findReleases(ctx context.Context, work string) ([]release, error) {
+// findReleases returns the releases to test. It writes the launcher script into workDir, and builds
+// a newer etcd there if a release needs one.
+func findReleases(ctx context.Context, workDir string) ([]release, error) {
 	folders := filepath.SplitList(os.Getenv(envFolders))
-	byDefault := len(folders) == 0
-	if byDefault {
+	useDefaults := len(folders) == 0
+	if useDefaults {
 		for _, version := range testedVersions {
 			folder, err := install(ctx, version)
 			if err != nil {
-				return nil, fmt.Errorf("install Kubernetes %s: %w: %s", version, err, howToGet)
+				return nil, fmt.Errorf("install Kubernetes %s: %w: %s", version, err, installAdvice)
 			}
 			folders = append(folders, folder)
 		}
 	}
-	script := filepath.Join(work, "kube-apiserver")
+
+	script := filepath.Join(workDir, "kube-apiserver")
 	var releases []release
 	for _, folder := range folders {
 		if !filepath.IsAbs(folder) {
@@ -79,18 +82,20 @@ func findReleases(ctx context.Context, work string) ([]release, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		minor, err := minorVersion(ctx, folder)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s", err, howToGet)
+			return nil, fmt.Errorf("%w: %s", err, installAdvice)
 		}
 		fmt.Printf("Kubernetes 1.%d is in %s\n", minor, folder)
-		etcd, err := etcdFor(ctx, minor, folder, work)
+		etcd, err := etcdFor(ctx, minor, folder, workDir)
 		if err != nil {
 			return nil, err
 		}
 		releases = append(releases, release{folder: folder, minor: minor, launcher: script, etcd: etcd})
 	}
-	if byDefault && len(releases) > 1 {
+
+	if useDefaults && len(releases) > 1 {
 		err := requireTestedEtcd(ctx, releases)
 		if err != nil {
 			return nil, err
@@ -99,11 +104,13 @@ func findReleases(ctx context.Context, work string) ([]release, error) {
 	return releases, os.WriteFile(script, []byte(launcher), 0o700)
 }
 
-// minorVersion checks that a folder has both programs, and returns the version of its kube-apiserver.
+// minorVersion checks that a folder has both programs, and returns the version of its
+// kube-apiserver.
 func minorVersion(ctx context.Context, folder string) (minor int, err error) {
 	if _, err := exec.LookPath(filepath.Join(folder, "etcd")); err != nil {
 		return 0, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, filepath.Join(folder, "kube-apiserver"), "--version")
@@ -128,12 +135,14 @@ func install(ctx context.Context, version string) (string, error) {
 	if _, err := minorVersion(ctx, folder); err == nil {
 		return folder, nil
 	}
+
 	micromamba, err := exec.LookPath("micromamba")
 	if err := errors.Join(err, ctx.Err()); err != nil {
 		return "", err
 	}
+
 	fmt.Printf("Installing Kubernetes %s and etcd from conda-forge into %s\n", version, prefix)
-	ctx, cancel := context.WithTimeout(ctx, installLimit)
+	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, micromamba, "create", "--yes", "--quiet", "--prefix", prefix,
 		"--override-channels", "--channel", "conda-forge", "kubernetes-server="+version, "etcd=3.4")

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -13,31 +14,37 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/failure"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestPlanIsComplete checks that each package that starts a server runs or has a reason not to, and that omitted tests exist.
-func TestPlanIsComplete(t *testing.T) {
-	test := os.DirFS("..")
+// readTestSources returns the concatenated test files of each package that may start a server.
+func readTestSources(t *testing.T, testDir fs.FS) map[string]string {
 	sources := map[string]string{}
-	for _, pattern := range []string{"*/*_test.go", "integration/*/*_test.go", "integration/*/*/*_test.go", "bench/stock/*_test.go"} {
-		files, err := fs.Glob(test, pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, pattern := range []string{
+		"*/*_test.go", "integration/*/*_test.go", "integration/*/*/*_test.go", "bench/stock/*_test.go",
+	} {
+		files, err := fs.Glob(testDir, pattern)
+		harness.Must(t, err)
 		for _, file := range files {
-			text, err := fs.ReadFile(test, file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			text, err := fs.ReadFile(testDir, file)
+			harness.Must(t, err)
 			sources[path.Dir(file)] += string(text)
 		}
 	}
-	delete(sources, "stock")
-	all, err := allSuites(test)
-	if err != nil {
-		t.Fatal(err)
-	}
+	delete(sources, "stock") // this file contains the text that TestPlanIsComplete looks for
+	return sources
+}
+
+// Each package that starts a server must run on stock servers or have a reason not to. Each omitted
+// test must exist.
+func TestPlanIsComplete(t *testing.T) {
+	testDir := os.DirFS("..")
+	sources := readTestSources(t, testDir)
+	all, err := allSuites(testDir)
+	harness.Must(t, err)
+
 	for dir, source := range sources {
 		planned := slices.ContainsFunc(all, func(s suite) bool { return s.dir == dir }) ||
 			slices.ContainsFunc(omittedSuites, func(o omission) bool { return o.name == dir })
@@ -45,77 +52,94 @@ func TestPlanIsComplete(t *testing.T) {
 			t.Errorf("test/%s starts a server: add it to suites or omittedSuites", dir)
 		}
 	}
+
 	for _, s := range all {
 		if sources[s.dir] == "" {
 			t.Errorf("test/%s has no tests", s.dir)
 		}
 		for _, o := range s.omitted {
-			if test, _, _ := strings.Cut(o.name, "/"); !strings.Contains(sources[s.dir], "func "+test+"(") {
-				t.Errorf("test/%s has no %s to leave out", s.dir, test)
+			topLevel, _, _ := strings.Cut(o.name, "/")
+			if !strings.Contains(sources[s.dir], "func "+topLevel+"(") {
+				t.Errorf("test/%s has no %s to leave out", s.dir, topLevel)
 			}
 		}
 	}
 }
 
+// A suite runs on every release, unless the plan limits it to the oldest and PKG does not name it.
 func TestReleasesOfSuites(t *testing.T) {
-	test := fstest.MapFS{}
+	testDir := fstest.MapFS{}
 	for _, name := range []string{"client", "cluster", "keep", "new", "webhook"} {
-		test["integration/"+name+"/main_test.go"] = &fstest.MapFile{}
+		testDir["integration/"+name+"/main_test.go"] = &fstest.MapFile{}
 	}
-	for _, c := range []struct {
-		named, dir string
-		want       []int
+	both, oldest := []int{34, 29}, []int{29} // minor versions of Kubernetes
+
+	for _, test := range []struct {
+		pkg, dir string
+		want     []int
 	}{
-		{"", "bench/stock", []int{34, 29}},
-		{"", "integration/cache", []int{34, 29}},
-		{"", "integration/client", []int{34, 29}},
-		{"", "integration/keep", []int{34, 29}},
-		{"", "integration/webhook", []int{29}},
-		{"", "integration/new", []int{34, 29}},
-		{"", "integration/manager", []int{29}},
-		{"", "integration/cluster", nil},
-		{"./test/...", "integration/manager", []int{34, 29}},
-		{"./test/integration/manager", "integration/manager", []int{34, 29}},
-		{"./test/manager/", "integration/manager", []int{34, 29}},
-		{"./test/manager", "integration/cache", nil},
+		// Without PKG.
+		{dir: "bench/stock", want: both},
+		{dir: "integration/cache", want: both},
+		{dir: "integration/client", want: both},
+		{dir: "integration/keep", want: both},
+		{dir: "integration/webhook", want: oldest},
+		{dir: "integration/new", want: both}, // unknown to the plan
+		{dir: "integration/manager", want: oldest},
+		{dir: "integration/cluster", want: nil}, // in omittedSuites
+
+		// With PKG, where "integration/" is optional.
+		{pkg: "./test/...", dir: "integration/manager", want: both},
+		{pkg: "./test/integration/manager", dir: "integration/manager", want: both},
+		{pkg: "./test/manager/", dir: "integration/manager", want: both},
+		{pkg: "./test/manager", dir: "integration/cache", want: nil},
 	} {
-		selected, err := selectSuites(test, strings.Fields(c.named))
-		if err != nil {
-			t.Fatal(err)
-		}
+		selected, err := selectSuites(testDir, strings.Fields(test.pkg))
+		harness.Must(t, err)
+
 		var got []int
 		for _, s := range selected {
 			for _, r := range s.runsOn([]release{{minor: 34}, {minor: 29}}) {
-				if s.dir == c.dir {
+				if s.dir == test.dir {
 					got = append(got, r.minor)
 				}
 			}
 		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("PKG=%s: %s runs on %v, want %v", c.named, c.dir, got, c.want)
+		if !slices.Equal(got, test.want) {
+			t.Errorf("PKG=%s: %s runs on %v, want %v", test.pkg, test.dir, got, test.want)
 		}
 	}
-	if _, err := selectSuites(test, []string{"./test/cluster"}); err == nil {
+
+	if _, err := selectSuites(testDir, []string{"./test/cluster"}); err == nil {
 		t.Error("a package that cannot run on a stock server was accepted")
 	}
 }
 
+// The error names the missing program, and says how to get it.
 func TestMissingProgramsAreExplained(t *testing.T) {
 	empty := t.TempDir()
 	for _, name := range []string{"PATH", "HOME", "XDG_CACHE_HOME"} {
 		t.Setenv(name, empty)
 	}
-	for folder, want := range map[string]string{"": `"micromamba"`, empty: filepath.Join(empty, "etcd")} {
-		t.Setenv(envFolders, folder)
+
+	for _, test := range []struct{ folder, wantMissing string }{
+		{folder: "", wantMissing: `"micromamba"`},
+		{folder: empty, wantMissing: filepath.Join(empty, "etcd")},
+	} {
+		t.Setenv(envFolders, test.folder)
+
 		_, err := findReleases(t.Context(), t.TempDir())
-		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), howToGet) {
-			t.Errorf("%s=%s: %v; want %s and how to get the programs", envFolders, folder, err, want)
-		}
+
+		what := "error with " + envFolders + "=" + test.folder
+		expect.Contains(t, what, fmt.Sprint(err), test.wantMissing)
+		expect.Contains(t, what, fmt.Sprint(err), installAdvice)
 	}
 }
 
+// The summary shows a failed subtest with its message, and a quoted command that repeats it.
 func TestFailedTestIsNamed(t *testing.T) {
-	r := result{job: job{suite: suite{dir: "integration/cache"}, release: release{folder: "/my tools"}}, output: `=== RUN   TestA
+	failedJob := job{suite: suite{dir: "integration/cache"}, release: release{folder: "/my tools"}}
+	r := result{job: failedJob, output: `=== RUN   TestA
 === RUN   TestA/one
     a_test.go:7: got 1, want 2
 --- FAIL: TestA (0.00s)
@@ -136,7 +160,12 @@ FAIL
 
 func TestOmissionsDependOnTheVersion(t *testing.T) {
 	s := suite{omitted: []omission{{name: "always"}, {name: "new", before: 34}, {name: "old", since: 38}}}
-	for minor, want := range map[int][]string{33: {"always", "new"}, 34: {"always"}, 37: {"always"}, 38: {"always", "old"}} {
+	for minor, want := range map[int][]string{
+		33: {"always", "new"},
+		34: {"always"},
+		37: {"always"},
+		38: {"always", "old"},
+	} {
 		var got []string
 		for _, o := range s.omissions(minor) {
 			got = append(got, o.name)
