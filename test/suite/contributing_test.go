@@ -4,25 +4,24 @@
 package main
 
 import (
-	"os"
 	"path"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// TestContributingNamesTests checks the column "tested by" in CONTRIBUTING.md: each of its patterns must select tests.
+// TestContributingNamesTests checks the column "tested by" in CONTRIBUTING.md: each of its patterns
+// must select tests.
 func TestContributingNamesTests(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "CONTRIBUTING.md"))
-	must(t, err)
-	cells := regexp.MustCompile("(?m)\\| `(\\./[^`]+)` \\|$").FindAllStringSubmatch(string(page), -1)
+	// The last cell of a table row, such as: | `./cache ./test/integration/cache` |
+	const testedByCell = "\\| `(\\./[^`]+)` \\|$"
+	cells := found(t, "CONTRIBUTING.md", testedByCell)
 	if len(cells) < 40 {
-		t.Fatalf("found only %d rows", len(cells))
+		t.Fatalf("found only %d rows, want at least 40: has the table's format changed?", len(cells))
 	}
+
 	for _, cell := range cells {
-		for pattern := range strings.FieldsSeq(cell[1]) {
+		for pattern := range strings.FieldsSeq(cell) {
 			folders, err := packageFolders(root, path.Clean(pattern))
 			must(t, err)
 			if !slices.ContainsFunc(folders, func(folder string) bool { return hasTests(root, folder) }) {

@@ -3,10 +3,13 @@
 
 package main
 
-// gate has the tests that .ci/run adds to make test. From empty caches, all of .ci/run may take 4.5
-// times the CPU time of the API server's build, so measure before you add a group. The first three
-// must stay. Each package is in table too.
+// gate lists the tests that the presubmit script .ci/run adds to make test. Each of these packages
+// is also in table.
+//
+// Measure before you add a group: with empty caches, all of .ci/run may use at most 4.5 times the
+// CPU time of building the API server.
 var gate = []group{
+	// These three groups must stay, whatever they cost.
 	{name: "Root module, short form", dir: ".", packages: everything, race: true, flags: short},
 	{name: "Exported and released API", dir: "test/apiparity", packages: everything},
 	{name: "Released data directories", dir: "test/apiserver", packages: []string{"./storage/file"}, flags: short},
@@ -17,4 +20,5 @@ var gate = []group{
 	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, flags: onWherry},
 }
 
+// short holds the flags of a group that always runs with -short.
 var short = []string{"-short"}

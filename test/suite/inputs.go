@@ -17,29 +17,33 @@ import (
 	"strings"
 )
 
-// go test reuses a result if the test program is the same, and so are the variables and the module's files that the tests have read.
-// It does not notice what TestMain reads before the tests, files in other modules, or what another program reads. This file sums
-// those up, and takes in too much rather than too little.
+// go test reuses a cached result if the test binary is unchanged, and so are the environment
+// variables and the module's files that the tests have read. It does not notice what TestMain reads
+// before the tests, files in other modules, or what a child process reads. This file computes a
+// fingerprint of those inputs. In doubt it includes too much, which only costs another run.
 
-// setInputs lets the jobs reuse results that had the same inputs. All packages depend on the server, on the environment and on their
-// own folder. Those that may look beyond it depend on the whole checkout.
+// setInputs gives each job the fingerprint of its inputs. Every package depends on the API server
+// binary, the environment and its own directory. A package whose tests may read other directories
+// depends on the whole checkout.
 func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 	if os.Getenv("USE_EXISTING_CLUSTER") != "" {
-		return nil // nothing here says whether that cluster has changed
+		return nil // an external cluster has no fingerprint, so no result is reused
 	}
-	machine, err := sumOfMachine(server)
+
+	machine, err := fingerprintMachine(server)
 	if err != nil {
 		return err
 	}
-	checkout, err := sumOfCheckout(ctx, root)
+	checkout, err := fingerprintCheckout(ctx, root)
 	if err != nil {
 		return err
 	}
+
 	packages := newReach(root)
 	for _, j := range jobs {
 		files := checkout
 		if j.single != "" && !packages.leavesFolder(j.single) {
-			files, err = sumOfFolder(filepath.Join(root, j.single))
+			files, err = fingerprintFolder(filepath.Join(root, j.single))
 			if err != nil {
 				return err
 			}
@@ -49,48 +53,52 @@ func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 	return nil
 }
 
-// setting matches the environment variables that change how a test or a program of ours is built or run.
-var setting = regexp.MustCompile(`^(WHERRY_|KUBE|TEST_ASSET_|HELM_|GO|CGO_|XDG_(CACHE|CONFIG|DATA)_HOME=|(PATH|HOME|TMPDIR|TZ|CI)=)`)
+// relevantVariable matches the environment variables that change how a test or a program of ours is
+// built or run.
+var relevantVariable = regexp.MustCompile(
+	`^(WHERRY_|KUBE|TEST_ASSET_|HELM_|GO|CGO_|XDG_(CACHE|CONFIG|DATA)_HOME=|(PATH|HOME|TMPDIR|TZ|CI)=)`)
 
-// sumOfMachine sums up the server, the settings, and the programs in PATH.
-func sumOfMachine(server string) (string, error) {
+// fingerprintMachine covers the environment, the programs in PATH and the API server binary.
+func fingerprintMachine(server string) (string, error) {
 	var sum strings.Builder
 	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
-		if setting.MatchString(variable) {
+		if relevantVariable.MatchString(variable) {
 			fmt.Fprintf(&sum, "%q\n", variable)
 		}
 	}
-	// The time of a folder changes when a program is installed in it, replaced or removed.
+
+	// A directory's modification time changes when a program in it is added, replaced or removed.
 	for _, folder := range filepath.SplitList(os.Getenv("PATH")) {
 		if info, err := os.Stat(folder); err == nil {
 			fmt.Fprintln(&sum, folder, info.ModTime().UnixNano())
 		}
 	}
-	err := addFile(&sum, server)
+
+	err := writeFileFingerprint(&sum, server)
 	return sum.String(), err
 }
 
-// sumOfCheckout sums up all files, and what git says about them.
-func sumOfCheckout(ctx context.Context, root string) (string, error) {
+// fingerprintCheckout covers all files of the checkout, its commit and its git status.
+func fingerprintCheckout(ctx context.Context, root string) (string, error) {
 	status := exec.CommandContext(ctx, "git", "--no-optional-locks", "-C", root, "status", "--porcelain=v2", "--branch")
-	said, _ := status.CombinedOutput() // without git, the tests that need it fail
-	files, err := sumOfFolder(root)
-	return string(said) + files, err
+	gitStatus, _ := status.CombinedOutput() // without git, the tests that need it fail
+	files, err := fingerprintFolder(root)
+	return string(gitStatus) + files, err
 }
 
-// outputs are the names of folders that builds and tests write to.
-var outputs = []string{".git", ".wherry", "bin", "dist"}
+// outputDirs are the names of folders that builds and tests write to.
+var outputDirs = []string{".git", ".wherry", "bin", "dist"}
 
-// sumOfFolder sums up the files in a folder and below it.
-func sumOfFolder(folder string) (string, error) {
+// fingerprintFolder hashes the files in a directory tree, except build output.
+func fingerprintFolder(folder string) (string, error) {
 	sum := sha256.New()
-	err := fs.WalkDir(os.DirFS(folder), ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case !d.IsDir():
-			return addFile(sum, filepath.Join(folder, name))
-		case slices.Contains(outputs, d.Name()) && !strings.Contains(name, "testdata/"):
+		case !entry.IsDir():
+			return writeFileFingerprint(sum, filepath.Join(folder, name))
+		case slices.Contains(outputDirs, entry.Name()) && !strings.Contains(name, "testdata/"):
 			return fs.SkipDir
 		}
 		return nil
@@ -98,14 +106,17 @@ func sumOfFolder(folder string) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)), err
 }
 
-// addFile writes a line that stands for a file. The line has the file's time too: if the file is edited while the tests run, and
-// changed back later, their result must not count for it.
-func addFile(sum io.Writer, name string) error {
+// writeFileFingerprint writes a line with a file's name, mode, modification time and hash. The time
+// matters if the file is edited while the tests run and changed back later: their result must not
+// count for the restored content.
+func writeFileFingerprint(sum io.Writer, name string) error {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() {
-		_, err = fmt.Fprintf(sum, "%q %v\n", name, err) // such as a link to nowhere, with which an editor locks a file
+		// For example, an editor's lock file can be a dangling link.
+		_, err = fmt.Fprintf(sum, "%q %v\n", name, err)
 		return err
 	}
+
 	content, err := os.ReadFile(name)
 	if err != nil {
 		return err

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 func must(t *testing.T, err error) {
@@ -19,7 +21,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// write writes a file. Its time is always the same, so only its content shows a change.
+// write writes a file with a fixed modification time, so that only its content shows a change.
 func write(t *testing.T, name, text string) {
 	t.Helper()
 	must(t, os.MkdirAll(filepath.Dir(name), 0o755))
@@ -27,7 +29,8 @@ func write(t *testing.T, name, text string) {
 	must(t, os.Chtimes(name, time.Time{}, time.Unix(1e9, 0)))
 }
 
-// TestResultsAreReused runs go test after changes that it does not notice by itself.
+// A cached result may be reused only while its inputs are unchanged, including those that go test
+// does not track. The package "inside" reads only its own directory, and "outside" may read others.
 func TestResultsAreReused(t *testing.T) {
 	dir, programs := t.TempDir(), t.TempDir()
 	t.Setenv("USE_EXISTING_CLUSTER", "")
@@ -35,38 +38,58 @@ func TestResultsAreReused(t *testing.T) {
 	must(t, err)
 	// Other tests may install programs into the rest of PATH.
 	t.Setenv("PATH", filepath.Dir(goCommand)+string(filepath.ListSeparator)+programs)
-	file := func(name, text string) func() { return func() { write(t, filepath.Join(dir, name), text) } }
-	file("m/go.mod", "module "+modulePath+"/m\n")()
-	file("m/inside/a_test.go", `package a; import "testing"; func TestA(*testing.T) {}`)()
-	file("m/outside/b_test.go", `package b; import "testing"; const template = "../../template"; func TestB(*testing.T) {}`)()
-	file("template", "1")()
-	for _, c := range []struct {
-		name   string
-		change func()
-		cached int
-	}{
-		{"the first run", file("bin/server", "1"), 0},
-		{"another output of a build", file("bin/other", "1"), 2},
-		{"the server", file("bin/server", "2"), 0},
-		{"a file of another module", file("template", "2"), 1},
-		{"a file for TestMain", file("m/inside/testdata/bin/crd.yaml", "1"), 0},
-		{"a setting", func() { t.Setenv("WHERRY_WITHOUT_CONTROLLERS", "other") }, 0},
-		{"a new program", func() { write(t, filepath.Join(programs, "chromium"), "") }, 0},
-		{"an existing cluster", func() { t.Setenv("USE_EXISTING_CLUSTER", "true") }, 0},
-		{"the same cluster", func() {}, 0},
-	} {
-		c.change()
-		jobs := jobsOf(dir, []step{{dir: "m", flags: []string{"-vet=off", "-skip=TestC"}, packages: []string{"./inside", "./outside"}}})
+
+	writeFile := func(name, text string) { write(t, filepath.Join(dir, name), text) }
+	writeFile("m/go.mod", "module "+modulePath+"/m\n")
+	writeFile("m/inside/a_test.go", `package a; import "testing"; func TestA(*testing.T) {}`)
+	writeFile("m/outside/b_test.go",
+		`package b; import "testing"; const template = "../../template"; func TestB(*testing.T) {}`)
+	writeFile("template", "1")
+	writeFile("bin/server", "1")
+
+	// countCached tests both packages, and returns how many results came from the cache.
+	countCached := func() int {
+		t.Helper()
+		jobs := jobsOf(dir, []step{{
+			dir:      "m",
+			flags:    []string{"-vet=off", "-skip=TestC"}, // withInputs must extend this -skip
+			packages: []string{"./inside", "./outside"},
+		}})
 		must(t, setInputs(t.Context(), dir, filepath.Join(dir, "bin", "server"), jobs))
 		var out strings.Builder
 		r := newReport(&out, false)
 		must(t, (&pool{root: dir, report: r}).run(t.Context(), jobs))
-		if r.cached != c.cached || r.passed != 2 {
-			t.Errorf("after %s, %d tests passed and %d were cached, want 2 and %d:\n%s", c.name, r.passed, r.cached, c.cached, &out)
+		if r.passed != 2 {
+			t.Errorf("%d tests passed, want 2:\n%s", r.passed, &out)
 		}
+		return r.cached
 	}
+	expect.Equal(t, "cached in the first run", countCached(), 0)
+
+	writeFile("bin/other", "1")
+	expect.Equal(t, "cached after unrelated build output", countCached(), 2)
+
+	writeFile("bin/server", "2")
+	expect.Equal(t, "cached after a new API server", countCached(), 0)
+
+	writeFile("template", "2") // affects only the package "outside"
+	expect.Equal(t, "cached after a change outside the module", countCached(), 1)
+
+	writeFile("m/inside/testdata/bin/crd.yaml", "1") // in testdata, bin is not build output
+	expect.Equal(t, "cached after new test data", countCached(), 0)
+
+	t.Setenv("WHERRY_WITHOUT_CONTROLLERS", "other")
+	expect.Equal(t, "cached after a new environment variable", countCached(), 0)
+
+	write(t, filepath.Join(programs, "chromium"), "")
+	expect.Equal(t, "cached after a new program in PATH", countCached(), 0)
+
+	t.Setenv("USE_EXISTING_CLUSTER", "true")
+	expect.Equal(t, "cached with an existing cluster", countCached(), 0)
+	expect.Equal(t, "cached with the same cluster again", countCached(), 0)
 }
 
+// leavesFolder must recognize which packages of this repository may read outside their directory.
 func TestWhichTestsLeaveTheirFolder(t *testing.T) {
 	packages := newReach(root)
 	for folder, want := range map[string]bool{
@@ -82,7 +105,7 @@ func TestWhichTestsLeaveTheirFolder(t *testing.T) {
 		"cmd/wherry":                   true,
 		"examples/operator/test/e2e":   true,
 		"test/operatortest":            true, // only through its imports
-		"nowhere":                      true,
+		"nowhere":                      true, // cannot be read, so it gets the safe answer
 	} {
 		if got := packages.leavesFolder(folder); got != want {
 			t.Errorf("%s: got %t, want %t", folder, got, want)

@@ -16,41 +16,46 @@ import (
 	"time"
 )
 
-// job is a call of go test for a part of a step.
+// job is one invocation of go test, for some of the packages of a step.
 type job struct {
 	step
-	// single is the folder of the job's only package with tests. It is empty for the root module, and for packages without tests.
+	// single is the folder of the job's only package with tests. It is empty for the root module,
+	// and for packages without tests.
 	single string
-	// inputs stands for what the tests use without go test noticing. If it is empty, no earlier result counts.
+	// inputs is a fingerprint of the inputs that go test's cache does not track; see setInputs. If it
+	// is empty, no cached result is used outside the root module.
 	inputs string
 }
 
-// jobsOf divides steps into jobs, the slowest first. Each package with tests gets a job, so that it has its own time and inputs.
-// The root module is one job: its packages are quick, and go test knows all that they use.
+// jobsOf divides steps into jobs, the slowest first. Each package with tests gets a job, so that it
+// has its own time and inputs. The root module is one job: its packages are quick, and go test
+// knows all that they use.
 func jobsOf(root string, steps []step) []*job {
 	var jobs []*job
 	for _, s := range steps {
-		rest := s
-		rest.packages = nil
+		combined := s
+		combined.packages = nil
 		for _, pkg := range s.packages {
 			folder := path.Join(s.dir, pkg)
 			if s.dir == "." || !hasTests(root, folder) {
-				rest.packages = append(rest.packages, pkg)
+				combined.packages = append(combined.packages, pkg)
 				continue
 			}
-			own := s
-			own.packages = []string{pkg}
-			jobs = append(jobs, &job{step: own, single: folder})
+			separate := s
+			separate.packages = []string{pkg}
+			jobs = append(jobs, &job{step: separate, single: folder})
 		}
-		if len(rest.packages) > 0 {
-			jobs = append(jobs, &job{step: rest})
+		if len(combined.packages) > 0 {
+			jobs = append(jobs, &job{step: combined})
 		}
 	}
+
 	slices.SortStableFunc(jobs, func(a, b *job) int { return cmp.Compare(a.rank(), b.rank()) })
 	return jobs
 }
 
-// rank is the job's place in the order of starts.
+// rank returns the job's position in the start order. Jobs that are not listed in slowest come
+// last.
 func (j *job) rank() int {
 	folder := j.single
 	if j.dir == "." {
@@ -62,9 +67,11 @@ func (j *job) rank() int {
 	return len(slowest)
 }
 
-// excludes reports whether two jobs must not run beside each other.
+// excludes reports whether two jobs must not run at the same time.
 func (j *job) excludes(other *job) bool {
-	hasBoth := func(set []string) bool { return slices.Contains(set, j.single) && slices.Contains(set, other.single) }
+	hasBoth := func(set []string) bool {
+		return slices.Contains(set, j.single) && slices.Contains(set, other.single)
+	}
 	return slices.ContainsFunc(exclusive, hasBoth)
 }
 
@@ -81,6 +88,7 @@ func (j *job) title() string {
 	default:
 		title = "packages without tests in ./" + j.dir
 	}
+
 	if slices.Contains(j.flags, "-short") {
 		title += ", short form"
 	}
@@ -90,16 +98,18 @@ func (j *job) title() string {
 	return title
 }
 
-// args returns the arguments of the go command.
+// args returns the arguments of the go command. pattern is for -run, and all turns -short off.
 func (j *job) args(pattern string, all bool) []string {
 	args := slices.Concat([]string{"test", "-json"}, j.flags)
 	switch {
 	case j.dir == ".":
+		// In the root module, go test tracks all inputs by itself.
 	case j.inputs == "":
 		args = append(args, "-count=1")
 	default:
 		args = withInputs(args, j.inputs)
 	}
+
 	if !all {
 		args = append(args, "-short")
 	}
@@ -109,8 +119,8 @@ func (j *job) args(pattern string, all bool) []string {
 	return slices.Concat(args, j.packages, j.testFlags)
 }
 
-// withInputs makes go test reuse only results that had the same inputs. It has no flag for that, but the pattern of -skip is part of
-// the key of its cache. No test has this name.
+// withInputs adds a fingerprint to go test's cache key. There is no flag for that, but the pattern
+// of -skip is part of the key. So it skips a nonexistent test that is named after the fingerprint.
 func withInputs(args []string, inputs string) []string {
 	name := "^inputs-" + inputs + "$"
 	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-skip=") }); i >= 0 {
@@ -120,7 +130,8 @@ func withInputs(args []string, inputs string) []string {
 	return append(args, "-skip="+name)
 }
 
-// outcome is how a job ended. Its times include linking, and the servers and other programs that the tests have run.
+// outcome is how a job ended. Its times include linking, and the servers and other programs that
+// the tests have run.
 type outcome struct {
 	job       *job
 	wall, cpu time.Duration
@@ -129,7 +140,7 @@ type outcome struct {
 
 // run runs go test, and sends its events.
 func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
-	begun := time.Now()
+	start := time.Now()
 	cmd := j.command(ctx, p.root, j.args(p.pattern, p.report.all))
 	cmd.Stderr = p.report.stderr
 	stdout, err := cmd.StdoutPipe()
@@ -139,12 +150,13 @@ func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
 	if err := cmd.Start(); err != nil {
 		return outcome{job: j, err: err}
 	}
+
 	j.readEvents(stdout, events)
 	err = cmd.Wait()
 	if err != nil {
 		err = fmt.Errorf("go test of %s: %w", j.title(), err)
 	}
-	return outcome{job: j, wall: time.Since(begun), cpu: cpuTime(cmd), err: err}
+	return outcome{job: j, wall: time.Since(start), cpu: cpuTime(cmd), err: err}
 }
 
 // readEvents sends the events of go test -json until it ends.

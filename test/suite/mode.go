@@ -12,19 +12,20 @@ import (
 
 // mode is a way to run the suite.
 type mode struct {
-	target       string // of make
-	groups       []group
+	target       string           // the make target that selects this mode
+	groups       []group          // table or gate
 	timeout      string           // for each package; after it, go test prints all stacks
-	runs         func(group) bool // selects the groups of a whole run
-	race         func(group) bool
-	all          bool   // without -short
-	reuse        bool   // results outside the root module count again while their inputs are the same
-	vet          string // the value of go test -vet
-	announcement string // what a whole run does and how long it takes
+	runs         func(group) bool // whether a group runs if the user names no packages
+	race         func(group) bool // whether a group runs with the race detector
+	all          bool             // run without -short
+	reuse        bool             // use cached results outside the root module too; see setInputs
+	vet          string           // the value of go test -vet
+	announcement string           // what a whole run does and how long it takes
 }
 
-// CI vets in make lint, so only fullMode does it here.
+// Only fullMode runs go vet, because CI does that in make lint.
 var (
+	// shortMode is the default, for everyday work.
 	shortMode = mode{
 		target: "test", groups: table, timeout: "20m",
 
@@ -35,6 +36,8 @@ var (
 
 		announcement: "Running the short tests that have not passed since the last change; make test-all runs everything.",
 	}
+
+	// gateMode is what the presubmit script .ci/run adds to shortMode.
 	gateMode = mode{
 		target: "test-gate", groups: gate, timeout: "20m",
 
@@ -45,6 +48,8 @@ var (
 
 		announcement: "Running the race detector, the checks of released names and data, and chosen long tests.",
 	}
+
+	// beforeLongMode complements longMode in .ci/full, so that no group runs in both.
 	beforeLongMode = mode{
 		target: "test", groups: table, timeout: "20m",
 
@@ -54,6 +59,8 @@ var (
 
 		announcement: "Running the short form of the tests, without the packages that make test-long runs in full.",
 	}
+
+	// longMode runs the slow tests, and the race detector where the table asks for it.
 	longMode = mode{
 		target: "test-long", groups: table, timeout: "70m",
 
@@ -64,6 +71,8 @@ var (
 
 		announcement: "Running long forms, generated cases, the race detector and the tests of our tools: 25 minutes or more on 2 cores.",
 	}
+
+	// fullMode runs every group, with the race detector also for the whole module "test".
 	fullMode = mode{
 		target: "test-all", groups: table, timeout: "70m",
 
@@ -76,7 +85,7 @@ var (
 	}
 )
 
-// only limits a whole run to a part of .ci/full. An empty name changes nothing.
+// only returns a copy of m that runs just one named part of .ci/full. An empty name returns m.
 func (m mode) only(part string) (mode, error) {
 	if part == "" {
 		return m, nil

@@ -10,9 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// found returns the first group of each match of a pattern in a file of the repository.
+// found searches a file of the repository, and returns the first capture group of each match.
+// It stops the test if there is none.
 func found(t *testing.T, file, pattern string) (groups []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, file))
@@ -27,52 +30,71 @@ func found(t *testing.T, file, pattern string) (groups []string) {
 	return groups
 }
 
+// .ci/full is divided into parts, which GitHub runs as separate jobs. Together they must test each
+// package as often as make test-all does, and at least once.
 func TestEachPackageBelongsToAPart(t *testing.T) {
 	parts := strings.Fields(found(t, ".ci/full", `^parts=\((.*)\)`)[0])
-	if jobs := strings.Split(found(t, ".github/workflows/full.yml", `part: \[(.*)\]`)[0], ", "); !slices.Equal(jobs, parts) {
+	jobs := strings.Split(found(t, ".github/workflows/full.yml", `part: \[(.*)\]`)[0], ", ")
+	if !slices.Equal(jobs, parts) {
 		t.Errorf("the workflow has the parts %q, want those of .ci/full, %q", jobs, parts)
 	}
 
-	runs := map[string]int{}
+	runs := map[string]int{} // by package directory
 	for _, part := range parts {
 		switch part {
 		case "lint", "next": // they do not use the table
 		case "stock":
 			runs["test/bench/stock"]++
 		default:
-			m, err := longMode.only(part)
-			if part == "short" {
-				m, err = beforeLongMode, nil
-			}
-			must(t, err)
-			for dir, n := range runsOf(t, m) {
+			for dir, n := range runsOf(t, modeOfPart(t, part)) {
 				runs[dir] += n
 			}
 		}
 	}
 
-	all := runsOf(t, fullMode)
+	runsInTestAll := runsOf(t, fullMode)
 	for _, dir := range foldersWithTests(t) {
-		if want := max(all[dir], 1); runs[dir] != want {
+		if want := max(runsInTestAll[dir], 1); runs[dir] != want {
 			t.Errorf("the parts of .ci/full test %s %d times, want %d: see table.go", dir, runs[dir], want)
 		}
 	}
 }
 
+// modeOfPart returns the mode in which .ci/full runs a part.
+func modeOfPart(t *testing.T, part string) mode {
+	t.Helper()
+	if part == "short" {
+		return beforeLongMode
+	}
+	m, err := longMode.only(part)
+	must(t, err)
+	return m
+}
+
+// The presubmit checks must always include the race detector on the root module, and the tests of
+// compatibility with released APIs and data.
 func TestGateHasRacesAndReleases(t *testing.T) {
-	for pattern, want := range map[string]string{
-		"./...": "-short -race", "./test/apiparity/released": "", "./test/apiserver/storage/file": "-short",
+	for pattern, wantFlags := range map[string]string{
+		"./...":                         "-short -race",
+		"./test/apiparity/released":     "",
+		"./test/apiserver/storage/file": "-short",
 	} {
 		steps, err := plan(root, gateMode, []string{pattern})
 		must(t, err)
-		if len(steps) != 1 || strings.Join(steps[0].flags[1:], " ") != want {
-			t.Errorf("%s: got the steps %+v, want one with the flags %q", pattern, steps, want)
+
+		if len(steps) != 1 {
+			t.Errorf("%s: got the steps %+v, want one", pattern, steps)
+			continue
 		}
+		flags := steps[0].flags[1:] // the first is always -vet
+		expect.Equal(t, "flags for "+pattern, strings.Join(flags, " "), wantFlags)
 	}
 }
 
+// The upgrade test starts from lastRelease, so that constant must be updated with each release.
 func TestFullRunUpgradesFromTheLastRelease(t *testing.T) {
-	if want := found(t, "CHANGELOG.md", `^## \S+ \((\w+)\)`)[0]; lastRelease != want {
+	releaseCommits := found(t, "CHANGELOG.md", `^## \S+ \((\w+)\)`) // newest first
+	if want := releaseCommits[0]; lastRelease != want {
 		t.Errorf("lastRelease in table.go is %s, want %s as in the changelog", lastRelease, want)
 	}
 }

@@ -11,21 +11,22 @@ import (
 	"time"
 )
 
-// pool runs jobs side by side.
+// pool runs jobs concurrently. Only the goroutine that calls its methods updates the report.
 type pool struct {
-	root    string
-	pattern string // selects tests
+	root    string // the repository's root directory
+	pattern string // as for go test -run
 	report  *report
 }
 
-// jobsAtOnce is more than a small machine has processors, because tests often wait for servers.
+// jobsAtOnce exceeds the CPU count of a small machine, because tests often wait for servers.
 var jobsAtOnce = max(4, runtime.GOMAXPROCS(0)/2)
 
-// compile compiles the steps, one after the other.
+// compile fills the build cache for one step at a time, and reports progress while it waits.
 func (p *pool) compile(ctx context.Context, steps []step) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	begun := time.Now()
+
+	start := time.Now()
 	var cpu time.Duration
 	for _, s := range steps {
 		done := make(chan struct{})
@@ -42,18 +43,22 @@ func (p *pool) compile(ctx context.Context, steps []step) {
 			}
 		}
 	}
-	p.report.printf("Compiling took %s, and %.0f s of CPU time.\n", time.Since(begun).Round(time.Second), cpu.Seconds())
+
+	p.report.printf("Compiling took %s, and %.0f s of CPU time.\n", time.Since(start).Round(time.Second), cpu.Seconds())
 }
 
-// run runs the jobs in their order, and reports their events. It returns an error if go test failed although no test did.
+// run runs the jobs in their order, and reports their events. It returns an error if go test failed
+// although no test did.
 func (p *pool) run(ctx context.Context, jobs []*job) error {
 	events, outcomes := make(chan event), make(chan outcome)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+
 	waiting := slices.Clone(jobs)
 	var running []*job
 	var errs []error
 	for {
+		// Start all jobs that can start, and only then wait for the running ones.
 		next := nextJob(waiting, running)
 		if next >= 0 && ctx.Err() == nil {
 			j := waiting[next]
@@ -62,22 +67,25 @@ func (p *pool) run(ctx context.Context, jobs []*job) error {
 			go func() { outcomes <- j.run(ctx, p, events) }()
 			continue
 		}
+
 		if len(running) == 0 {
 			break
 		}
 		select {
 		case e := <-events:
 			p.report.add(e)
-		case o := <-outcomes:
-			running = slices.DeleteFunc(running, func(j *job) bool { return j == o.job })
-			p.report.outcomes = append(p.report.outcomes, o)
-			if !p.report.failed[o.job] {
-				errs = append(errs, o.err)
+		case ended := <-outcomes:
+			running = slices.DeleteFunc(running, func(j *job) bool { return j == ended.job })
+			p.report.outcomes = append(p.report.outcomes, ended)
+			// The report already explains a job with failed tests.
+			if !p.report.failed[ended.job] {
+				errs = append(errs, ended.err)
 			}
 		case <-tick.C:
 			p.report.progress(p.report.activity(running[0]))
 		}
 	}
+
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -89,5 +97,7 @@ func nextJob(waiting, running []*job) int {
 	if len(running) >= jobsAtOnce {
 		return -1
 	}
-	return slices.IndexFunc(waiting, func(j *job) bool { return !slices.ContainsFunc(running, j.excludes) })
+	return slices.IndexFunc(waiting, func(j *job) bool {
+		return !slices.ContainsFunc(running, j.excludes)
+	})
 }

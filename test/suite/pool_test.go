@@ -9,27 +9,30 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// TestJobsCoverThePlan checks that dividing the steps loses no package, and that the lists in table.go name packages with tests.
+// TestJobsCoverThePlan checks that dividing the steps loses no package, and that the lists in
+// table.go name packages with tests.
 func TestJobsCoverThePlan(t *testing.T) {
 	steps, err := plan(root, fullMode, nil)
 	must(t, err)
+
 	jobs := jobsOf(root, steps)
-	runs := runsOf(t, fullMode)
+
+	gotRuns := map[string]int{} // by package directory
 	for _, j := range jobs {
 		for _, pkg := range j.packages {
-			runs[path.Join(j.dir, pkg)]--
+			gotRuns[path.Join(j.dir, pkg)]++
 		}
 	}
-	for folder, missing := range runs {
-		if missing != 0 {
-			t.Errorf("the jobs lack %d runs of %s", missing, folder)
-		}
-	}
+	expect.Equal(t, "runs of each package", gotRuns, runsOf(t, fullMode))
+
 	if jobs[0].single != slowest[0] {
 		t.Errorf("%s starts first, want %s", jobs[0].title(), slowest[0])
 	}
+
 	tested := foldersWithTests(t)
 	for _, folder := range slices.Concat(slowest, slices.Concat(exclusive...)) {
 		if !slices.Contains(tested, folder) {
@@ -38,19 +41,25 @@ func TestJobsCoverThePlan(t *testing.T) {
 	}
 }
 
+// nextJob picks the first waiting job that conflicts with no running one, if the pool has room.
 func TestNextJob(t *testing.T) {
-	first, second, plain := &job{single: exclusive[0][0]}, &job{single: exclusive[0][1]}, &job{single: "plain"}
-	for name, c := range map[string]struct {
+	const none = -1
+	// first and second must not run at the same time.
+	first, second := &job{single: exclusive[0][0]}, &job{single: exclusive[0][1]}
+	plain := &job{single: "plain"}
+	fullPool := slices.Repeat([]*job{plain}, jobsAtOnce)
+
+	for name, test := range map[string]struct {
 		waiting, running []*job
-		want             int
+		want             int // index in waiting
 	}{
-		"in order":                {[]*job{first, second}, []*job{plain}, 0},
-		"past an exclusive job":   {[]*job{second, plain}, []*job{first}, 1},
-		"only exclusive ones":     {[]*job{second}, []*job{first}, -1},
-		"all places are occupied": {[]*job{first}, slices.Repeat([]*job{plain}, jobsAtOnce), -1},
+		"no conflict":      {waiting: []*job{first, second}, running: []*job{plain}, want: 0},
+		"skips a conflict": {waiting: []*job{second, plain}, running: []*job{first}, want: 1},
+		"only a conflict":  {waiting: []*job{second}, running: []*job{first}, want: none},
+		"full pool":        {waiting: []*job{first}, running: fullPool, want: none},
 	} {
-		if got := nextJob(c.waiting, c.running); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		if got := nextJob(test.waiting, test.running); got != test.want {
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
 		}
 	}
 }
@@ -59,8 +68,13 @@ func TestNextJob(t *testing.T) {
 func TestFailureOfTheGoCommand(t *testing.T) {
 	r := newReport(io.Discard, false)
 	r.stderr = io.Discard
-	j := &job{step: step{dir: "test", flags: []string{"-mod=nonsense"}, packages: []string{"./suite"}}, single: "test/suite"}
-	err := (&pool{root: root, report: r}).run(t.Context(), []*job{j})
+	withInvalidFlag := &job{
+		step:   step{dir: "test", flags: []string{"-mod=nonsense"}, packages: []string{"./suite"}},
+		single: "test/suite",
+	}
+	runner := &pool{root: root, report: r}
+
+	err := runner.run(t.Context(), []*job{withInvalidFlag})
 	if err == nil || !strings.Contains(err.Error(), "go test of ./test/suite") {
 		t.Errorf("got %v, want the failure of go test", err)
 	}

@@ -8,12 +8,12 @@ type group struct {
 	name      string
 	dir       string   // the module's folder, relative to the root of the repository
 	packages  []string // patterns as for go test
-	in        targets
-	part      string   // of .ci/full, for a group with inLong
-	race      bool     // with the race detector, except in make test, where it would compile client-go again
+	in        targets  // the make targets that run the group
+	part      string   // the part of .ci/full that runs the group, if it has inLong
+	race      bool     // use the race detector, except in make test, which would recompile client-go
 	flags     []string // for go test
-	longFlags []string // that the tests define, for their long form
-	again     bool     // the packages belong to another group too, which tests them in another way
+	longFlags []string // flags that the tests define, passed only in modes without -short
+	again     bool     // also take packages that another group has, to test them in a second way
 }
 
 // targets is a set of make targets. make test-all runs every group.
@@ -27,72 +27,113 @@ const (
 
 // table says how each package is tested. A package belongs to the first group that matches it.
 //
-// A group needs inLong if its tests have a long form or need the race detector. .ci/full then runs it only there.
+// The "short form" of a test is what it does with -short, and the "long form" what it does without.
+// A group needs inLong if its tests have a long form or need the race detector. .ci/full then runs
+// it only with make test-long.
 var table = []group{
 	// The race detector makes their many seeds ten times slower, so it gets only the short form.
 	{name: "Simulations", dir: ".", packages: simulations, in: inTest | inLong, part: "root"},
 	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, part: "root", race: true},
-	{name: "Simulations, short form", dir: ".", packages: simulations, in: inLong, part: "root", race: true, again: true, flags: short},
+	{
+		name: "Simulations, short form", dir: ".", packages: simulations,
+		in: inLong, part: "root", race: true, again: true, flags: short,
+	},
 
-	// In these, goroutines meet as they do only on a real server: in informers, elections, shards and the renewal of certificates.
-	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, part: "integration", race: true, packages: []string{
-		"./integration/manager", "./integration/cache", "./integration/controller", "./integration/tracking", "./integration/webhook"}},
-	{name: "Generated cases, larger examples and the simulated cluster", dir: "test", in: inLong, part: "integration", packages: []string{
-		"./integration/histories", "./integration/combinations", "./integration/conformance", "./integration/debugpage",
-		"./integration/database", "./integration/hosted", "./integration/patterns", "./integration/tenants", "./integration/cluster",
-		"./integration/situations"}},
-	// Their goroutines are those of the concurrent tests, or of code whose own tests in the root module have the race detector.
-	{name: "Other integration tests, and rules", dir: "test",
-		in: inTest | inLong, part: "integration", packages: []string{"./integration/...", "./repository"}},
+	// These cover concurrency that needs a real server: informers, leader elections, shards and the
+	// renewal of certificates.
+	{
+		name: "Concurrent integration tests", dir: "test",
+		in: inTest | inLong, part: "integration", race: true,
+		packages: []string{
+			"./integration/manager", "./integration/cache", "./integration/controller",
+			"./integration/tracking", "./integration/webhook",
+		},
+	},
+	{
+		name: "Generated cases, larger examples and the simulated cluster", dir: "test",
+		in: inLong, part: "integration",
+		packages: []string{
+			"./integration/histories", "./integration/combinations", "./integration/conformance",
+			"./integration/debugpage", "./integration/database", "./integration/hosted",
+			"./integration/patterns", "./integration/tenants", "./integration/cluster",
+			"./integration/situations",
+		},
+	},
+	// These need no race detector, because the groups above run the same concurrent code with it.
+	{
+		name: "Other integration tests, and rules", dir: "test",
+		in: inTest | inLong, part: "integration", packages: []string{"./integration/...", "./repository"},
+	},
 	{name: "Tools for tests", dir: "test", packages: everything, in: inLong, part: "tools"},
 	// The long form mostly runs the same explorer on more controllers.
-	{name: "Fault explorer, short form", dir: "test", packages: []string{"./fault"}, in: inLong, part: "tools", race: true, again: true, flags: short},
+	{
+		name: "Fault explorer, short form", dir: "test", packages: []string{"./fault"},
+		in: inLong, part: "tools", race: true, again: true, flags: short,
+	},
 
 	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong, part: "tools"},
-	// The long form is too slow with the race detector. The simulation does the same in each run.
-	{name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"},
+	// The long form is too slow with the race detector, and the crash simulation is deterministic.
+	{
+		name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"},
 		in: inLong, part: "tools", race: true, again: true,
-		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"}},
+		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"},
+	},
 
 	// Their long form only tries more faults, which make soak-faults does.
 	{name: "Greeter example", dir: "examples/greeter", packages: everything, in: inTest},
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest},
-	// It needs more modules than anything else in make test.
+	// This is not in make test, because it would download many more modules.
 	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong, part: "tools"},
 
-	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, in: inLong, part: "tools", flags: onWherry},
-	{name: "Behaviour cases on controller-runtime", dir: "test/bench", packages: []string{"./behaviour"},
-		in: inLong, part: "tools", again: true},
+	{
+		name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"},
+		in: inLong, part: "tools", flags: onWherry,
+	},
+	{
+		name: "Behaviour cases on controller-runtime", dir: "test/bench", packages: []string{"./behaviour"},
+		in: inLong, part: "tools", again: true,
+	},
 	{name: "Scenarios for stock servers", dir: "test/bench", packages: []string{"./stock"}, in: inStock},
 	{name: "Both libraries side by side", dir: "test/bench", packages: everything, in: inLong, part: "tools"},
 
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything, in: inTest},
 	{name: "Exported and released API", dir: "test/apiparity", packages: everything, in: inLong, part: "tools"},
 	// These run the go command hundreds of times, or wait for servers.
-	{name: "The wherry command", dir: "cmd/wherry", packages: []string{".", "./internal/migrate", "./internal/storage"},
-		in: inLong, part: "command"},
+	{
+		name: "The wherry command", dir: "cmd/wherry",
+		packages: []string{".", "./internal/migrate", "./internal/storage"},
+		in:       inLong, part: "command",
+	},
 	{name: "Parts of the wherry command", dir: "cmd/wherry", packages: everything, in: inTest | inLong, part: "command"},
-	{name: "Releases", dir: "test/release", packages: []string{"."}, in: inLong, part: "release",
-		longFlags: []string{"-upgrade-from=71265eb," + lastRelease, "-test-before-merge", "-cache-miss"}},
+	{
+		name: "Releases", dir: "test/release", packages: []string{"."}, in: inLong, part: "release",
+		longFlags: []string{"-upgrade-from=71265eb," + lastRelease, "-test-before-merge", "-cache-miss"},
+	},
 	{name: "Tools for releases", dir: "test/release", packages: everything, in: inLong, part: "release"},
 }
 
 // lastRelease is the commit of the newest release.
 const lastRelease = "0573184"
 
-// slowest are the packages that start first, so that none of them runs alone at the end. "." is the whole root module.
+// slowest are the packages that start first, so that none of them runs alone at the end. "." is the
+// whole root module.
 var slowest = []string{
 	"test/release", "test/fault", ".", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
-	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager", "test/integration/cache",
-	"test/integration/hosted", "test/integration/keep", "test/integration/examples", "examples/operator/test/e2e",
-	"test/integration/situations", "test/operatortest/internal/rehearsal", "cmd/wherry", // by then, test/release has compiled controller-gen
+	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager",
+	"test/integration/cache", "test/integration/hosted", "test/integration/keep",
+	"test/integration/examples", "examples/operator/test/e2e", "test/integration/situations",
+	"test/operatortest/internal/rehearsal",
+	"cmd/wherry", // last, so that test/release has already compiled controller-gen
 }
 
-// exclusive has sets of packages that must not run beside each other.
+// exclusive lists sets of packages that must not run at the same time.
 var exclusive = [][]string{
-	{"test/bench", "test/bench/programs/operator"},                                              // their programs listen on fixed ports
-	{"test/release", "test/operatortest/internal/chart"},                                        // both install helm
-	{"test/operatortest", "test/operatortest/internal/rehearsal", "examples/operator/test/e2e"}, // they build the same binary
+	// Their programs listen on fixed ports.
+	{"test/bench", "test/bench/programs/operator"},
+	// Both install helm.
+	{"test/release", "test/operatortest/internal/chart"},
+	// They build the same binary.
+	{"test/operatortest", "test/operatortest/internal/rehearsal", "examples/operator/test/e2e"},
 }
 
 var (
@@ -100,6 +141,7 @@ var (
 	everything = []string{"./..."}
 	// simulations are the packages of the root module whose long form runs many seeds.
 	simulations = []string{"./cache", "./manager/shards"}
-	// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile writes the file.
+	// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile
+	// writes the file.
 	onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
 )

@@ -10,20 +10,23 @@ import (
 	"testing"
 )
 
-// TestModulesShareVersions keeps the suite from compiling client-go once for each module that imports Wherry.
+// Modules that import Wherry must use the same dependency versions as the root module. Otherwise
+// the suite would compile client-go once for each of them.
 func TestModulesShareVersions(t *testing.T) {
-	want := requirements(t, ".")
-	if want["k8s.io/client-go"] == "" {
-		t.Fatalf("client-go is not among the requirements of the root module: %v", want)
+	rootVersions := requirements(t, ".")
+	if rootVersions["k8s.io/client-go"] == "" {
+		t.Fatalf("client-go is not among the requirements of the root module: %v", rootVersions)
 	}
-	for _, s := range table {
-		got := requirements(t, s.dir)
-		if got["github.com/wherry-dev/wherry"] == "" {
+
+	for _, testGroup := range table {
+		versions := requirements(t, testGroup.dir)
+		if versions["github.com/wherry-dev/wherry"] == "" {
 			continue
 		}
-		for module, version := range got {
-			if want[module] != "" && want[module] != version {
-				t.Errorf("%s has %s %s, the root module %s: use one version", s.dir, module, version, want[module])
+		for module, version := range versions {
+			if rootVersions[module] != "" && rootVersions[module] != version {
+				t.Errorf("%s has %s %s, the root module %s: use one version",
+					testGroup.dir, module, version, rootVersions[module])
 			}
 		}
 	}
@@ -33,12 +36,13 @@ func TestModulesShareVersions(t *testing.T) {
 func requirements(t *testing.T, folder string) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, folder, "go.mod"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+
 	versions := map[string]string{}
-	for _, line := range regexp.MustCompile(`(?m)^(?:\t|require )(\S+) (v\S+)`).FindAllStringSubmatch(string(text), -1) {
-		versions[line[1]] = line[2]
+	requirement := regexp.MustCompile(`(?m)^(?:\t|require )(\S+) (v\S+)`)
+	for _, match := range requirement.FindAllStringSubmatch(string(text), -1) {
+		module, version := match[1], match[2]
+		versions[module] = version
 	}
 	return versions
 }

@@ -15,7 +15,8 @@ import (
 	"strings"
 )
 
-// nothingRan returns the error for a run in which PKG and RUN have selected no test. It says where the tests are.
+// nothingRan returns the error for a run in which the make variables PKG and RUN have selected no
+// test. If possible, it suggests the command that the user probably meant.
 func nothingRan(root string, steps []step, pattern string) error {
 	var folders []string
 	for _, s := range steps {
@@ -23,12 +24,17 @@ func nothingRan(root string, steps []step, pattern string) error {
 			folders = append(folders, path.Join(s.dir, pkg))
 		}
 	}
-	const table = "\n\"Find the package\" in CONTRIBUTING.md says what tests each part."
+
+	const seeContributing = "\n\"Find the package\" in CONTRIBUTING.md says what tests each part."
 	if !slices.ContainsFunc(folders, func(folder string) bool { return hasTests(root, folder) }) {
-		return errors.New("FAIL: PKG has no tests of its own." + suggestion(testersOf(root, folders), pattern) + table)
+		return errors.New("FAIL: PKG has no tests of its own." +
+			suggestion(testersOf(root, folders), pattern) + seeContributing)
 	}
-	elsewhere := slices.DeleteFunc(packagesWithTest(root, pattern), func(folder string) bool { return slices.Contains(folders, folder) })
-	return fmt.Errorf("FAIL: no test matches RUN='%s'.%s%s", pattern, suggestion(elsewhere, pattern), table)
+
+	elsewhere := slices.DeleteFunc(packagesWithTest(root, pattern), func(folder string) bool {
+		return slices.Contains(folders, folder)
+	})
+	return fmt.Errorf("FAIL: no test matches RUN='%s'.%s%s", pattern, suggestion(elsewhere, pattern), seeContributing)
 }
 
 // suggestion returns a sentence with the command that tests the folders, or "" if there are none.
@@ -43,8 +49,9 @@ func suggestion(folders []string, pattern string) string {
 	return " Try:\n  " + command
 }
 
-// testersOf returns the packages that test those without tests: the nearest one above each that has tests, and the integration
-// tests with its name. For controller/keep/internal/children, these are controller/keep and test/integration/keep.
+// testersOf guesses where packages without tests are tested: in the nearest parent directory that
+// has tests, and in the integration package named after that parent. For
+// controller/keep/internal/children, it returns controller/keep and test/integration/keep.
 func testersOf(root string, folders []string) (testers []string) {
 	for _, folder := range folders {
 		parent := path.Dir(folder)
@@ -60,11 +67,13 @@ func testersOf(root string, folders []string) (testers []string) {
 	return testers
 }
 
+// hasTests reports whether a directory below root contains a test file.
 func hasTests(root, folder string) bool {
 	tests, _ := fs.Glob(os.DirFS(filepath.Join(root, folder)), "*_test.go") // in doubt, go test decides
 	return len(tests) > 0
 }
 
+// testFunction captures the name of a function that go test -run can select.
 var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Example|Fuzz)\w*)\(`)
 
 // packagesWithTest returns the packages that have a test which the pattern of go test -run selects.
@@ -75,11 +84,12 @@ func packagesWithTest(root, pattern string) (folders []string) {
 		return nil
 	}
 	isSelected := func(match [][]byte) bool { return selected.Match(match[1]) }
+
 	// The result is only a hint, so what cannot be read is left out.
-	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
+	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-		case d.IsDir() && name != "." && isIgnored(d.Name()):
+		case entry.IsDir() && name != "." && isIgnored(entry.Name()):
 			return fs.SkipDir
 		case strings.HasSuffix(name, "_test.go") && !slices.Contains(folders, path.Dir(name)):
 			code, _ := os.ReadFile(filepath.Join(root, name))
