@@ -12,6 +12,7 @@ import (
 	"testing"
 )
 
+// Every page must be reachable: the README links to the table of contents, which lists each page.
 func TestContentsListEachPageOnce(t *testing.T) {
 	const contents = "docs/README.md"
 	if !strings.Contains(readText(t, "README.md"), "]("+contents+")") {
@@ -20,44 +21,49 @@ func TestContentsListEachPageOnce(t *testing.T) {
 
 	_, table, _ := strings.Cut(readText(t, contents), "\n## Pages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
-	entries := map[string]int{}
-	for _, m := range link.FindAllStringSubmatch(table, -1) {
-		entries[path.Join("docs", m[1])]++
+	linkCount := map[string]int{}
+	for _, match := range relativeLink.FindAllStringSubmatch(table, -1) {
+		linkCount[path.Join("docs", match[1])]++
 	}
 
-	for _, page := range pages(t) {
+	for _, page := range manualPages(t) {
 		page = filepath.ToSlash(page)
-		if entries[page] != 1 && page != "README.md" && page != contents {
-			t.Errorf("the section Pages of %s has %d entries for %s, want one", contents, entries[page], page)
+		if page == "README.md" || page == contents {
+			continue
+		}
+		if linkCount[page] != 1 {
+			t.Errorf("the section Pages of %s has %d entries for %s, want one", contents, linkCount[page], page)
 		}
 	}
 }
 
-// importRow matches a row of docs/imports.md: Wherry's package, and controller-runtime's if it has one.
+// importRow matches a row of docs/imports.md: Wherry's package, and controller-runtime's if it has
+// one.
 var importRow = regexp.MustCompile(`(?m)^\| ([a-z/]+) \| (?:(pkg/[a-z/]+) )?\|`)
 
-// The aliases in compat say which package of Wherry corresponds to each of controller-runtime.
+// docs/imports.md maps controller-runtime's packages to Wherry's. For each package, it must name
+// the one that the alias file in compat really imports.
 func TestImportPathsAgreeWithCompat(t *testing.T) {
-	ours := map[string]string{} // by the path of the aliases
-	for _, row := range importRow.FindAllStringSubmatch(strings.ReplaceAll(readText(t, "docs/imports.md"), "`", ""), -1) {
-		_, err := os.Stat(row[1])
-		if err != nil {
+	page := strings.ReplaceAll(readText(t, "docs/imports.md"), "`", "")
+	documentedPackage := map[string]string{} // by the path of the alias file
+	for _, row := range importRow.FindAllStringSubmatch(page, -1) {
+		wherryPackage, upstreamPackage := row[1], row[2]
+		if _, err := os.Stat(wherryPackage); err != nil {
 			t.Errorf("docs/imports.md: %v", err)
 		}
-		ours[path.Join("compat", row[2], "alias.go")] = row[1]
+		documentedPackage[path.Join("compat", upstreamPackage, "alias.go")] = wherryPackage
 	}
+
 	seen := 0
-	for file, text := range readAll(t, ".go") {
+	for file, text := range readFilesWithExt(t, ".go") {
 		file = filepath.ToSlash(file)
 		if !strings.HasPrefix(file, "compat/pkg/") || path.Base(file) != "alias.go" {
 			continue
 		}
 		seen++
-		if !strings.Contains(text, module+"/"+ours[file]+`"`) {
-			t.Errorf("docs/imports.md lacks the right row for %s: it has %q", path.Dir(file), ours[file])
+		if !strings.Contains(text, module+"/"+documentedPackage[file]+`"`) {
+			t.Errorf("docs/imports.md lacks the right row for %s: it has %q", path.Dir(file), documentedPackage[file])
 		}
 	}
-	if seen < 5 {
-		t.Errorf("found only %d packages in compat", seen)
-	}
+	checkFoundAtLeast(t, "packages in compat", seen, 5)
 }

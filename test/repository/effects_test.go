@@ -15,8 +15,10 @@ import (
 )
 
 const (
+	// effectsProgram prints the global state that imports have changed, such as flags and HTTP routes.
 	effectsProgram = "test/repository/testdata/effects"
-	effectsList    = "test/repository/testdata/effects.txt"
+	// effectsList is the golden file with the side effects of each public package.
+	effectsList = "test/repository/testdata/effects.txt"
 )
 
 // A cause is a package that changes the process when it is imported.
@@ -26,30 +28,37 @@ type cause struct {
 	effects []string // as effectsProgram prints them
 }
 
-// causes has the harmless ones first.
+// harmlessCauses is the number of entries at the start of causes that cannot disturb a program.
+const harmlessCauses = 2
+
 var causes = []cause{
-	{"expvar", "/debug/vars", []string{"route GET /debug/vars"}}, // Prometheus imports it
-	{module + "/manager/metrics", "default-REST-metrics", []string{"default REST metrics"}},
-	{module + "/client/config", "--kubeconfig", []string{"flag --kubeconfig"}},
-	{module + "/controller/priorityqueue", "workqueue.SetProvider", []string{"workqueue.SetProvider"}},
-	{"net/http/pprof", "/debug/pprof/", []string{
+	{path: "expvar", name: "/debug/vars", effects: []string{"route GET /debug/vars"}}, // Prometheus imports it
+	{path: module + "/manager/metrics", name: "default-REST-metrics", effects: []string{"default REST metrics"}},
+	{path: module + "/client/config", name: "--kubeconfig", effects: []string{"flag --kubeconfig"}},
+	{
+		path:    module + "/controller/priorityqueue",
+		name:    "workqueue.SetProvider",
+		effects: []string{"workqueue.SetProvider"},
+	},
+	{path: "net/http/pprof", name: "/debug/pprof/", effects: []string{
 		"route GET /debug/pprof/", "route GET /debug/pprof/cmdline", "route GET /debug/pprof/profile",
 		"route GET /debug/pprof/symbol", "route GET /debug/pprof/trace",
 	}},
 }
 
-func (c cause) isLinkedBy(p pkg) bool {
+func (c cause) isLinkedBy(p listedPackage) bool {
 	return p.ImportPath == c.path || slices.Contains(p.Deps, c.path)
 }
 
-func publicPackages(t *testing.T) []pkg {
-	return slices.DeleteFunc(slices.Clone(packages(t)), func(p pkg) bool {
-		return slices.Contains(strings.Split(p.rel(), "/"), "internal") || within(p.rel(), "examples")
+// publicPackages returns the packages of the root module that are neither internal nor examples.
+func publicPackages(t *testing.T) []listedPackage {
+	return slices.DeleteFunc(slices.Clone(rootPackages(t)), func(p listedPackage) bool {
+		return slices.Contains(strings.Split(p.relPath(), "/"), "internal") || within(p.relPath(), "examples")
 	})
 }
 
-// TestEffectsOfEachPackage checks the list of what importing each public package does to the process. A package that is not in the
-// list does nothing. TestImportsHaveNoOtherEffects shows that the causes are complete.
+// Importing a package must not gain a side effect unnoticed. This test derives the effects from
+// each package's dependencies, and compares them with the golden file.
 func TestEffectsOfEachPackage(t *testing.T) {
 	var got strings.Builder
 	for _, p := range publicPackages(t) {
@@ -60,32 +69,36 @@ func TestEffectsOfEachPackage(t *testing.T) {
 			}
 		}
 		if len(names) > 0 {
-			got.WriteString("./" + p.rel() + ": " + strings.Join(names, " ") + "\n")
+			got.WriteString("./" + p.relPath() + ": " + strings.Join(names, " ") + "\n")
 		}
 	}
-	want, err := os.ReadFile(effectsList)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got.String() != string(want) {
-		t.Errorf("the effects of imports have changed; if that is intended, update docs/embedding.md, and write into %s:\n%s", effectsList, &got)
+
+	if got.String() != readText(t, effectsList) {
+		t.Errorf("the effects of imports have changed; if that is intended, "+
+			"update docs/embedding.md, and write into %s:\n%s", effectsList, &got)
 	}
 }
 
-// TestImportsHaveNoOtherEffects links three programs: with the packages that have no cause, only harmless ones, and any.
+// The list of causes must be complete. A program that imports all packages with only the allowed
+// causes must show exactly their effects. The test allows none, the harmless ones, and all.
 func TestImportsHaveNoOtherEffects(t *testing.T) {
-	for _, n := range []int{0, 2, len(causes)} {
+	for _, allowedCount := range []int{0, harmlessCauses, len(causes)} {
+		allowedCauses, otherCauses := causes[:allowedCount], causes[allowedCount:]
 		var imports, want []string
 		for _, p := range publicPackages(t) {
-			if !slices.ContainsFunc(causes[n:], func(c cause) bool { return c.isLinkedBy(p) }) {
+			if !slices.ContainsFunc(otherCauses, func(c cause) bool { return c.isLinkedBy(p) }) {
 				imports = append(imports, p.ImportPath)
 			}
 		}
-		for _, c := range causes[:n] {
+		for _, c := range allowedCauses {
 			want = append(want, c.effects...)
 		}
 		slices.Sort(want)
-		if got := effectsOf(t, imports, n > 0); !slices.Equal(got, want) {
+
+		withPrometheus := allowedCount > 0 // Prometheus itself has an effect, through expvar
+		got := effectsOf(t, imports, withPrometheus)
+
+		if !slices.Equal(got, want) {
 			t.Errorf("importing %v\nhas the effects %q,\nwant %q", imports, got, want)
 		}
 	}
@@ -98,28 +111,32 @@ func effectsOf(t *testing.T, imports []string, withPrometheus bool) []string {
 	for _, path := range imports {
 		source += fmt.Sprintf("import _ %q\n", path)
 	}
+
+	// A build overlay adds the file without changing the checkout. An empty path hides a file.
 	dir := t.TempDir()
-	added, overlay := filepath.Join(dir, "imports.go"), filepath.Join(dir, "overlay.json")
-	files := map[string]string{"imports.go": added}
+	importsFile, overlayFile := filepath.Join(dir, "imports.go"), filepath.Join(dir, "overlay.json")
+	files := map[string]string{"imports.go": importsFile}
 	if !withPrometheus {
 		files["prometheus.go"] = ""
 	}
-	replaced, err := json.Marshal(struct{ Replace map[string]string }{files})
+	overlay, err := json.Marshal(struct{ Replace map[string]string }{files})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, content := range map[string][]byte{added: []byte(source), overlay: replaced} {
+	for path, content := range map[string][]byte{importsFile: []byte(source), overlayFile: overlay} {
 		err = os.WriteFile(path, content, 0o600)
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	cmd := exec.Command("go", "run", "-overlay", overlay, ".")
+
+	cmd := exec.Command("go", "run", "-overlay", overlayFile, ".")
 	cmd.Dir, cmd.Stderr = effectsProgram, os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	lines := strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })
 	slices.Sort(lines)
 	return lines

@@ -11,7 +11,6 @@ import (
 	"go/token"
 	"go/types"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,10 +18,12 @@ import (
 	"testing"
 )
 
-// The imports do not show how packages talk through a context or a package variable. These lists do. They are closed: before you add
-// an entry, try an argument, a field or a clear error message.
+// Context values and package variables couple packages in ways that imports do not show. The tests
+// in this file find them in the source, and require each to be listed here with a reason. Before
+// you add an entry, try an argument, a field or a clear error message instead.
 
-// reconcileKeys are the context keys through which the controller, keep and the client talk. controller/DESIGN.md has their table.
+// reconcileKeys are the context keys through which the controller, keep and the client talk.
+// controller/DESIGN.md has their table.
 var reconcileKeys = map[string]string{
 	"client.WriteObserverKey":   "the debug page must see the writes of every client, also of a wrapped one",
 	"extension.ReadObserverKey": "TrackReads must see the reads of every client, also of a wrapped one",
@@ -41,7 +42,7 @@ var otherKeys = map[string]string{
 	"admission.requestKey":           "controller-runtime's RequestFromContext",
 	"client.resultKey":               "client-go's rest.Request does not return the headers of a response",
 	"controller.reconcileContextKey": "controller-runtime's ReconcileIDFromContext, and the causes of a reconcile",
-	"extension.lastStartKey":         "a controller keeps sources only if it can start again, and Runnable.Start cannot get another argument",
+	"extension.lastStartKey":         "only a restartable controller keeps sources, and Runnable.Start has no argument for that",
 	"history.contextKey":             "a source gets its controller's history, and Source.Start cannot get another argument",
 	"httpserver.stopSignalKey":       "a server learns when the manager begins to stop",
 	"leaderelection.termKey":         "a write is refused once the leadership under which it began has ended",
@@ -70,19 +71,19 @@ var statefulVariables = map[string]string{
 	"manager/debugpage.shared":      "a controller without a manager has a page too",
 	"manager/debugpage.hasPages":    "details are recorded only if the process serves a page",
 
-	"client/apiutil.protobufLock":        ofUpstreamAPI,
-	"client/apiutil.replacedScheme":      ofUpstreamAPI,
-	"client/config.registered":           ofUpstreamAPI,
-	"client/log.logRoot":                 ofUpstreamAPI,
-	"controller.usedNames":               ofUpstreamAPI,
-	"manager/metrics.enabledMetrics":     ofUpstreamAPI,
-	"manager/metrics.rateLimiterLatency": ofUpstreamAPI,
-	"manager/metrics.requestLatency":     ofUpstreamAPI,
-	"manager/metrics.requestRetry":       ofUpstreamAPI,
-	"manager/metrics.requestSize":        ofUpstreamAPI,
-	"manager/metrics.resolverLatency":    ofUpstreamAPI,
-	"manager/metrics.responseSize":       ofUpstreamAPI,
-	"manager/signals.handlerInstalled":   ofUpstreamAPI,
+	"client/apiutil.protobufLock":        requiredByUpstreamAPI,
+	"client/apiutil.replacedScheme":      requiredByUpstreamAPI,
+	"client/config.registered":           requiredByUpstreamAPI,
+	"client/log.logRoot":                 requiredByUpstreamAPI,
+	"controller.usedNames":               requiredByUpstreamAPI,
+	"manager/metrics.enabledMetrics":     requiredByUpstreamAPI,
+	"manager/metrics.rateLimiterLatency": requiredByUpstreamAPI,
+	"manager/metrics.requestLatency":     requiredByUpstreamAPI,
+	"manager/metrics.requestRetry":       requiredByUpstreamAPI,
+	"manager/metrics.requestSize":        requiredByUpstreamAPI,
+	"manager/metrics.resolverLatency":    requiredByUpstreamAPI,
+	"manager/metrics.responseSize":       requiredByUpstreamAPI,
+	"manager/signals.handlerInstalled":   requiredByUpstreamAPI,
 
 	"cache.deepCopyIntos":                          savesWork,
 	"cache/packed.buffers":                         savesWork,
@@ -94,41 +95,43 @@ var statefulVariables = map[string]string{
 }
 
 const (
-	ofUpstreamAPI = "controller-runtime's API makes this a matter of the whole process"
-	savesWork     = "it only saves work, and changes no result"
+	requiredByUpstreamAPI = "controller-runtime's API makes this a matter of the whole process"
+	savesWork             = "it only saves work, and changes no result"
 )
 
+// Every context key must be listed above, and those in reconcileKeys also in the design notes.
 func TestContextKeys(t *testing.T) {
 	var found []string
-	for _, p := range checkedPackages(t) {
+	for _, p := range typeCheckLibrary(t) {
 		found = append(found, contextKeys(p)...)
 	}
 	listed := maps.Clone(otherKeys)
 	maps.Copy(listed, reconcileKeys)
 	compareWithList(t, "context key", found, listed)
 
-	design, err := os.ReadFile("controller/DESIGN.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	design := readText(t, "controller/DESIGN.md")
 	for key := range reconcileKeys {
-		if !strings.Contains(string(design), "| `"+key+"` |") {
+		if !strings.Contains(design, "| `"+key+"` |") {
 			t.Errorf("the table in controller/DESIGN.md lacks %s", key)
 		}
 	}
 }
 
-// TestStatefulVariables finds state by its lock: what several goroutines change needs a type of package sync or sync/atomic.
+// Every package variable with mutable state must be listed above. The test recognizes such state by
+// its synchronization: a type from sync or sync/atomic, a channel, or a thread-safe cache.
 func TestStatefulVariables(t *testing.T) {
 	var found []string
-	for _, p := range checkedPackages(t) {
+	for _, p := range typeCheckLibrary(t) {
 		for _, spec := range packageVariables(p) {
 			// The checker has no type for atomic.Pointer[T] if T is from a dependency.
 			isAtomic := spec.Type != nil && strings.HasPrefix(types.ExprString(spec.Type), "atomic.")
 			hasState := isAtomic || slices.ContainsFunc(spec.Values, createsContainer)
 			for _, name := range spec.Names {
-				variable := p.types.Scope().Lookup(name.Name) // nil for _
-				if variable != nil && (hasState || isSynchronized(variable.Type(), map[types.Type]bool{})) {
+				variable := p.types.Scope().Lookup(name.Name)
+				if variable == nil { // the blank identifier
+					continue
+				}
+				if hasState || isSynchronized(variable.Type(), map[types.Type]bool{}) {
 					found = append(found, strings.TrimPrefix(p.types.Path(), module+"/")+"."+name.Name)
 				}
 			}
@@ -137,7 +140,8 @@ func TestStatefulVariables(t *testing.T) {
 	compareWithList(t, "package variable with state", found, statefulVariables)
 }
 
-// createsContainer reports whether an expression is a channel, or a cache of a dependency, whose lock the checker cannot see.
+// createsContainer reports whether an expression is a channel, or a cache of a dependency, whose
+// lock the checker cannot see.
 func createsContainer(e ast.Expr) bool {
 	return regexp.MustCompile(`^(make\(chan |(lru|\w*cache|workqueue)\.New)`).MatchString(types.ExprString(e))
 }
@@ -151,6 +155,7 @@ func compareWithList(t *testing.T, what string, found []string, listed map[strin
 			t.Errorf("%s is a new %s: do without it, or add it to this test's list with a reason", name, what)
 		}
 	}
+
 	for name := range listed {
 		if !slices.Contains(found, name) {
 			t.Errorf("%s is no %s any more: remove it from this test's list", name, what)
@@ -158,7 +163,8 @@ func compareWithList(t *testing.T, what string, found []string, listed map[strin
 	}
 }
 
-// contextKeys returns the keys that a package passes to context.WithValue or to a method Value, such as "reads.liveKey".
+// contextKeys returns the keys that a package passes to context.WithValue or to a method Value,
+// such as "reads.liveKey".
 func contextKeys(p checkedPackage) (keys []string) {
 	for _, file := range p.files {
 		for node := range ast.Preorder(file) {
@@ -171,11 +177,12 @@ func contextKeys(p checkedPackage) (keys []string) {
 			switch {
 			case function == "context.WithValue":
 				key = call.Args[1]
-			case strings.HasSuffix(function, ".Value") && len(call.Args) == 1 && isLiteral(call.Args[0]):
+			case strings.HasSuffix(function, ".Value") && len(call.Args) == 1 && isCompositeLiteral(call.Args[0]):
 				key = call.Args[0]
 			default:
 				continue
 			}
+
 			name := strings.TrimSuffix(types.ExprString(key), "{}")
 			if !strings.Contains(name, ".") {
 				name = file.Name.Name + "." + name
@@ -186,7 +193,7 @@ func contextKeys(p checkedPackage) (keys []string) {
 	return keys
 }
 
-func isLiteral(e ast.Expr) bool {
+func isCompositeLiteral(e ast.Expr) bool {
 	_, ok := e.(*ast.CompositeLit)
 	return ok
 }
@@ -207,7 +214,8 @@ func packageVariables(p checkedPackage) (specs []*ast.ValueSpec) {
 	return specs
 }
 
-// isSynchronized reports whether a type is one of package sync or sync/atomic, or has such a field at any depth.
+// isSynchronized reports whether a type is one of package sync or sync/atomic, or has such a field
+// at any depth.
 func isSynchronized(t types.Type, seen map[types.Type]bool) bool {
 	if seen[t] {
 		return false
@@ -216,11 +224,16 @@ func isSynchronized(t types.Type, seen map[types.Type]bool) bool {
 	switch t := types.Unalias(t).(type) {
 	case *types.Named:
 		from := t.Obj().Pkg()
-		return from != nil && within(from.Path(), "sync") || isSynchronized(t.Underlying(), seen)
+		inSyncPackage := from != nil && within(from.Path(), "sync")
+		return inSyncPackage || isSynchronized(t.Underlying(), seen)
 	case *types.Pointer:
 		return isSynchronized(t.Elem(), seen)
 	case *types.Struct:
-		return slices.ContainsFunc(slices.Collect(t.Fields()), func(field *types.Var) bool { return isSynchronized(field.Type(), seen) })
+		for field := range t.Fields() {
+			if isSynchronized(field.Type(), seen) {
+				return true
+			}
+		}
 	}
 	return false
 }
@@ -231,32 +244,39 @@ type checkedPackage struct {
 	types *types.Package
 }
 
-// checkedPackages returns the packages of the root module, without the examples.
-func checkedPackages(t *testing.T) (all []checkedPackage) {
+// typeCheckLibrary returns the packages of the root module, without the examples.
+func typeCheckLibrary(t *testing.T) (all []checkedPackage) {
 	t.Helper()
-	c := &checker{fset: token.NewFileSet(), standard: importer.Default(), listed: map[string]pkg{}, done: map[string]checkedPackage{}}
-	for _, p := range packages(t) {
+	c := &checker{
+		fset:     token.NewFileSet(),
+		standard: importer.Default(),
+		listed:   map[string]listedPackage{},
+		checked:  map[string]checkedPackage{},
+	}
+	for _, p := range rootPackages(t) {
 		c.listed[p.ImportPath] = p
 	}
+
 	for path, p := range c.listed {
-		if within(p.rel(), "examples") {
+		if within(p.relPath(), "examples") {
 			continue
 		}
 		_, err := c.Import(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, c.done[path])
+		all = append(all, c.checked[path])
 	}
 	return all
 }
 
-// checker finds the types of our own declarations. It loads no dependency, so that the test need not compile client-go.
+// checker finds the types of our own declarations. It loads no dependency, so that the test need
+// not compile client-go.
 type checker struct {
 	fset     *token.FileSet
-	standard types.Importer
-	listed   map[string]pkg
-	done     map[string]checkedPackage
+	standard types.Importer            // loads sync and sync/atomic
+	listed   map[string]listedPackage  // the root module's packages, by import path
+	checked  map[string]checkedPackage // the results so far, by import path
 }
 
 // Import implements types.Importer.
@@ -264,13 +284,14 @@ func (c *checker) Import(path string) (*types.Package, error) {
 	if within(path, "sync") {
 		return c.standard.Import(path)
 	}
-	if done, ok := c.done[path]; ok {
-		return done.types, nil
+	if checked, ok := c.checked[path]; ok {
+		return checked.types, nil
 	}
 	p, ours := c.listed[path]
 	if !ours {
 		return nil, fmt.Errorf("%s is not loaded", path)
 	}
+
 	var files []*ast.File
 	for _, name := range p.GoFiles {
 		file, err := parser.ParseFile(c.fset, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
@@ -279,9 +300,11 @@ func (c *checker) Import(path string) (*types.Package, error) {
 		}
 		files = append(files, file)
 	}
-	// Each use of a dependency is an error here. The checker goes on, and gives those uses an invalid type.
+
+	// Each use of a dependency is an error here. The checker goes on, and gives those uses an
+	// invalid type.
 	config := types.Config{Importer: c, IgnoreFuncBodies: true, Error: func(error) {}}
-	checked, _ := config.Check(path, c.fset, files, nil)
-	c.done[path] = checkedPackage{files, checked}
-	return checked, nil
+	typed, _ := config.Check(path, c.fset, files, nil)
+	c.checked[path] = checkedPackage{files: files, types: typed}
+	return typed, nil
 }

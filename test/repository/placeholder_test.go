@@ -12,10 +12,13 @@ import (
 	"testing"
 )
 
+// Until Wherry is published, its module path is a placeholder that anybody could register. The
+// tests in this file make sure that no text tells readers to visit it or to download from it.
+
 // placeholderLink matches a URL at the module's placeholder address, or of its documentation.
 var placeholderLink = regexp.MustCompile(`https?://(?:www\.|pkg\.go\.dev/)?github\.com/wherry-dev\b\S*`)
 
-// placeholderLinks returns such URLs in the comments of a Go file.
+// placeholderLinks returns the matches of placeholderLink in the comments of a Go file.
 func placeholderLinks(source string) (links []string) {
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(source)), []byte(source), nil, scanner.ScanComments)
@@ -31,18 +34,15 @@ func placeholderLinks(source string) (links []string) {
 	}
 }
 
-// Anybody could register the placeholder's address, so no reader may be sent there.
 func TestCommentsDoNotLinkToThePlaceholder(t *testing.T) {
-	files := readAll(t, ".go")
+	files := readFilesWithExt(t, ".go")
 	for path, text := range files {
 		for _, url := range placeholderLinks(text) {
 			t.Errorf(`%s links to %s: name the file instead, as in "docs/cache.md in Wherry's repository"`, path, url)
 		}
 	}
 
-	if len(files) < 5 {
-		t.Errorf("found only %d Go files", len(files))
-	}
+	checkFoundAtLeast(t, "Go files", len(files), 5)
 }
 
 func TestPlaceholderLinks(t *testing.T) {
@@ -50,15 +50,18 @@ func TestPlaceholderLinks(t *testing.T) {
 		page      = "https://github.com/wherry-dev/wherry/blob/main/LICENSE"
 		reference = "https://pkg.go.dev/github.com/wherry-dev/wherry"
 	)
-	for source, want := range map[string][]string{
-		"// [guide]: " + page + "\npackage p":     {page},
-		"package p /* see " + reference + " */":   {reference},
-		"// [github.com/wherry-dev/wherry/cache]": nil,
-		"// https://github.com/kubernetes/api":    nil,
-		`const url = "` + page + `"`:              nil,
+	for name, test := range map[string]struct {
+		source string
+		want   []string
+	}{
+		"line comment":  {source: "// [guide]: " + page + "\npackage p", want: []string{page}},
+		"block comment": {source: "package p /* see " + reference + " */", want: []string{reference}},
+		"Go doc link":   {source: "// [github.com/wherry-dev/wherry/cache]"},
+		"other project": {source: "// https://github.com/kubernetes/api"},
+		"not a comment": {source: `const url = "` + page + `"`},
 	} {
-		if got := placeholderLinks(source); !slices.Equal(got, want) {
-			t.Errorf("%q: got %q, want %q", source, got, want)
+		if got := placeholderLinks(test.source); !slices.Equal(got, test.want) {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }
@@ -73,7 +76,8 @@ var (
 		`wherry upgrade( --scaffold)? \[?(VERSION|latest|main|v\d)`, // without a version, it keeps a clone
 	}, "|"))
 
-	// firstPublication matches the steps in MAINTAINING.md that hold the texts for later.
+	// firstPublication matches the section of MAINTAINING.md with the texts to use once the address is
+	// real.
 	firstPublication = regexp.MustCompile(`(?s)\n## The first publication\n.*?(\n## |$)`)
 )
 
@@ -81,10 +85,12 @@ var (
 // from it without GOPRIVATE in the same line or the five before it.
 func placeholderLines(text string) (found []string) {
 	lines := strings.Split(text, "\n")
-	isPrivate := func(line string) bool { return strings.Contains(line, "GOPRIVATE") }
+	setsGOPRIVATE := func(line string) bool { return strings.Contains(line, "GOPRIVATE") }
 	for i, line := range lines {
-		links := placeholderLink.MatchString(line) && !strings.Contains(line, ".insteadOf ")
-		fetches := placeholderFetch.MatchString(line) && !slices.ContainsFunc(lines[max(0, i-5):i+1], isPrivate)
+		isGitRedirect := strings.Contains(line, ".insteadOf ")
+		isPrivate := slices.ContainsFunc(lines[max(0, i-5):i+1], setsGOPRIVATE)
+		links := placeholderLink.MatchString(line) && !isGitRedirect
+		fetches := placeholderFetch.MatchString(line) && !isPrivate
 		if links || fetches {
 			found = append(found, line)
 		}
@@ -94,7 +100,7 @@ func placeholderLines(text string) (found []string) {
 
 func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 	for _, ext := range []string{".md", ".txtar", ".txt", ".sh", ".go"} {
-		files := readAll(t, ext)
+		files := readFilesWithExt(t, ext)
 		if len(files) == 0 {
 			t.Errorf("found no %s files", ext)
 		}
@@ -108,36 +114,46 @@ func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 			}
 
 			for _, line := range placeholderLines(text) {
-				t.Errorf(`%s has %q: name a file instead of a link, and remove the command or set GOPRIVATE before it`, path, line)
+				t.Errorf("%s has %q: name a file instead of a link, "+
+					"and remove the command or set GOPRIVATE before it", path, line)
 			}
 		}
 	}
 }
 
 func TestPlaceholderLines(t *testing.T) {
-	const module = "github.com/" + "wherry-dev/wherry" // in two parts, so that a move to another path leaves it
-	for _, c := range []struct {
-		text string
-		want int
-	}{
-		{"[Wherry](https://" + module + ")", 1},
-		{"go get " + module, 1},
-		{"go install " + module + "/cmd/wherry@latest", 1},
-		{"Once Wherry is published:\n\ngo get " + module, 1},
-		{"git config url.mine.insteadOf https://" + module + "\ngo get " + module, 1},
-		{"go env -w GOPRIVATE=" + module + "\ngit config url.mine.insteadOf https://" + module + "\ngo get " + module, 0},
-		{"GOPRIVATE" + strings.Repeat("\n", 6) + "go get " + module, 1},
-		{"replace sigs.k8s.io/controller-runtime => " + module + "/compat latest", 1},
-		{"replace " + module + " => ../wherry", 0},
-		{`command := "go run " + Root + "/cmd/wherry@latest"`, 1},
-		{"wherry upgrade latest", 1},
-		{"wherry upgrade --scaffold v0.7.0", 1},
-		{"Run `wherry upgrade VERSION`.", 1},
-		{"wherry upgrade --scaffold", 0},
-		{"go run " + module + "/test/envtest/build", 0}, // go.mod says where the module is
-	} {
-		if got := placeholderLines(c.text); len(got) != c.want {
-			t.Errorf("%q: got %q, want %d lines", c.text, got, c.want)
+	// The path is in two parts, so that a search and replace of the module path leaves it alone.
+	const module = "github.com/" + "wherry-dev/wherry"
+	const gitRedirect = "git config url.mine.insteadOf https://" + module + "\n"
+
+	rejected := map[string]string{
+		"link":                  "[Wherry](https://" + module + ")",
+		"go get":                "go get " + module,
+		"go install":            "go install " + module + "/cmd/wherry@latest",
+		"go get after a caveat": "Once Wherry is published:\n\ngo get " + module,
+		"redirect only":         gitRedirect + "go get " + module,
+		"GOPRIVATE too far up":  "GOPRIVATE" + strings.Repeat("\n", 6) + "go get " + module,
+		"remote replacement":    "replace sigs.k8s.io/controller-runtime => " + module + "/compat latest",
+		"path from a constant":  `command := "go run " + Root + "/cmd/wherry@latest"`,
+		"upgrade to latest":     "wherry upgrade latest",
+		"upgrade to a version":  "wherry upgrade --scaffold v0.7.0",
+		"upgrade in a sentence": "Run `wherry upgrade VERSION`.",
+	}
+	for name, text := range rejected {
+		if got := placeholderLines(text); len(got) != 1 {
+			t.Errorf("%s: got %q, want one line", name, got)
+		}
+	}
+
+	accepted := map[string]string{
+		"GOPRIVATE and redirect": "go env -w GOPRIVATE=" + module + "\n" + gitRedirect + "go get " + module,
+		"local replacement":      "replace " + module + " => ../wherry",
+		"upgrade from a clone":   "wherry upgrade --scaffold",
+		"go run through go.mod":  "go run " + module + "/test/envtest/build",
+	}
+	for name, text := range accepted {
+		if got := placeholderLines(text); len(got) != 0 {
+			t.Errorf("%s: got %q, want no lines", name, got)
 		}
 	}
 }

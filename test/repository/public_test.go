@@ -12,23 +12,27 @@ import (
 	"testing"
 )
 
-// ofControllerRuntime are the public packages that exist because controller-runtime has them.
-var ofControllerRuntime = []string{
+// upstreamPackages are the public packages that exist because controller-runtime has them.
+var upstreamPackages = []string{
 	".", "cache", "cache/cacheapi", "cache/informertest",
-	"client", "client/apiutil", "client/config", "client/conversion", "client/fake", "client/interceptor", "client/log", "client/log/zap",
-	"client/scheme", "cluster", "cluster/recorder",
-	"controller", "controller/builder", "controller/controllertest", "controller/controllerutil", "controller/event", "controller/finalizer",
-	"controller/handler", "controller/predicate", "controller/priorityqueue", "controller/reconcile", "controller/source",
-	"manager", "manager/config", "manager/healthz", "manager/leaderelection", "manager/leaderelection/fake", "manager/metrics",
-	"manager/metrics/filters", "manager/metrics/server", "manager/signals",
+	"client", "client/apiutil", "client/config", "client/conversion", "client/fake",
+	"client/interceptor", "client/log", "client/log/zap", "client/scheme",
+	"cluster", "cluster/recorder",
+	"controller", "controller/builder", "controller/controllertest", "controller/controllerutil",
+	"controller/event", "controller/finalizer", "controller/handler", "controller/predicate",
+	"controller/priorityqueue", "controller/reconcile", "controller/source",
+	"manager", "manager/config", "manager/healthz", "manager/leaderelection",
+	"manager/leaderelection/fake", "manager/metrics", "manager/metrics/filters",
+	"manager/metrics/server", "manager/signals",
 	"test/envtest", "test/envtest/komega",
-	"webhook", "webhook/admission", "webhook/admission/metrics", "webhook/authentication", "webhook/certwatcher",
-	"webhook/certwatcher/metrics", "webhook/conversion", "webhook/conversion/metrics",
+	"webhook", "webhook/admission", "webhook/admission/metrics", "webhook/authentication",
+	"webhook/certwatcher", "webhook/certwatcher/metrics",
+	"webhook/conversion", "webhook/conversion/metrics",
 }
 
-const releasedMachinery = "machinery that was released before it had an internal directory"
+const publicForCompatibility = "machinery that was released before it had an internal directory"
 
-// ownPackages are the other public packages, with the reason why users may import each. A public package stays for ever.
+// ownPackages are the other public packages, with the reason why users may import each.
 var ownPackages = map[string]string{
 	"client/servertest":                   "an API server in memory, for unit tests and examples",
 	"controller/keep":                     "children, status, finalizers and external resources",
@@ -46,31 +50,38 @@ var ownPackages = map[string]string{
 	"test/operatortest":                   "the tests of a project",
 	"controller/fault":                    "the deprecated name of controller/recovery",
 
-	"cache/packed":            releasedMachinery,
-	"client/fake/conformance": releasedMachinery,
-	"controller/delivery":     releasedMachinery,
-	"controller/history":      releasedMachinery,
-	"controller/recovery":     releasedMachinery,
-	"webhook/review":          releasedMachinery,
-	"test/apiserver/facade":   releasedMachinery,
-	"test/apiserver/identity": releasedMachinery,
-	"test/apiserver/nodes":    releasedMachinery,
-	"test/apiserver/private":  releasedMachinery,
+	"cache/packed":            publicForCompatibility,
+	"client/fake/conformance": publicForCompatibility,
+	"controller/delivery":     publicForCompatibility,
+	"controller/history":      publicForCompatibility,
+	"controller/recovery":     publicForCompatibility,
+	"webhook/review":          publicForCompatibility,
+	"test/apiserver/facade":   publicForCompatibility,
+	"test/apiserver/identity": publicForCompatibility,
+	"test/apiserver/nodes":    publicForCompatibility,
+	"test/apiserver/private":  publicForCompatibility,
 }
 
-// notPromised are the directories that no user imports from. compat is generated from controller-runtime's list of packages.
-var notPromised = []string{"cmd", "compat", "examples", "test/apiparity", "test/bench", "test/integration", "test/release"}
+// nonLibraryDirs are the directories that no user imports from. compat is generated from
+// controller-runtime's list of packages.
+var nonLibraryDirs = []string{
+	"cmd", "compat", "examples", "test/apiparity", "test/bench", "test/integration", "test/release",
+}
 
+// A released package can never be removed, so none may become public by accident. The importable
+// packages of the repository must be exactly those listed above.
 func TestPublicPackages(t *testing.T) {
 	var found []string
-	err := fs.WalkDir(os.DirFS("."), ".", func(dir string, d fs.DirEntry, err error) error {
-		if err != nil || !d.IsDir() {
+	err := fs.WalkDir(os.DirFS("."), ".", func(dir string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
 			return err
 		}
-		hidden := dir != "." && d.Name()[0] == '.'
-		if hidden || slices.Contains(notPromised, dir) || slices.Contains([]string{"internal", "testdata", "bin"}, d.Name()) {
+		hidden := dir != "." && entry.Name()[0] == '.'
+		notImportable := slices.Contains([]string{"internal", "testdata", "bin"}, entry.Name())
+		if hidden || notImportable || slices.Contains(nonLibraryDirs, dir) {
 			return fs.SkipDir
 		}
+
 		p, _ := build.ImportDir(dir, 0) // a directory without Go files is an error, and has no GoFiles
 		if len(p.GoFiles) > 0 && !p.IsCommand() {
 			found = append(found, dir)
@@ -80,8 +91,9 @@ func TestPublicPackages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	listed := maps.Clone(ownPackages)
-	for _, dir := range ofControllerRuntime {
+	for _, dir := range upstreamPackages {
 		listed[dir] = "controller-runtime has it"
 	}
 	compareWithList(t, "public package", found, listed)

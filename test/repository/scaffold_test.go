@@ -14,27 +14,30 @@ import (
 	"testing"
 )
 
-// scaffold is the operator that wherry new writes.
-const scaffold = "examples/operator"
+// scaffoldDir is the operator that wherry new writes.
+const scaffoldDir = "examples/operator"
 
-// TestScaffoldCanBeCopied checks that the scaffold contains its own path only in go.mod, PROJECT and imports, so that
-// gonew can copy it too.
+// Users can copy the example project with gonew, which rewrites the module path only in go.mod and
+// in imports. So no other place, apart from the metadata in PROJECT, may mention the project's
+// path.
 func TestScaffoldCanBeCopied(t *testing.T) {
-	imported := regexp.MustCompile(`(?m)^\t(\w+ )?"` + module + "/" + scaffold + `(/[\w/]+)?"$`)
-	imports := 0
+	ownImport := regexp.MustCompile(`(?m)^\t(\w+ )?"` + module + "/" + scaffoldDir + `(/[\w/]+)?"$`)
+	importCount := 0
+
 	walkScaffold(t, func(path string, content []byte) {
 		switch name := filepath.Base(path); {
 		case slices.Contains([]string{"go.mod", "PROJECT"}, name):
 			return
 		case filepath.Ext(name) == ".go":
-			imports += len(imported.FindAll(content, -1))
-			content = imported.ReplaceAll(content, nil)
+			importCount += len(ownImport.FindAll(content, -1))
+			content = ownImport.ReplaceAll(content, nil)
 		}
-		if bytes.Contains(content, []byte(scaffold)) {
-			t.Errorf("%s contains %s, which would be wrong in a copy", path, scaffold)
+		if bytes.Contains(content, []byte(scaffoldDir)) {
+			t.Errorf("%s contains %s, which would be wrong in a copy", path, scaffoldDir)
 		}
 	})
-	if imports == 0 {
+
+	if importCount == 0 {
 		t.Error("found no import of the scaffold's own packages")
 	}
 }
@@ -42,16 +45,17 @@ func TestScaffoldCanBeCopied(t *testing.T) {
 // walkScaffold calls visit for each file of the scaffold, except what make writes there.
 func walkScaffold(t *testing.T, visit func(path string, content []byte)) {
 	t.Helper()
-	err := filepath.WalkDir(scaffold, func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(scaffoldDir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || strings.HasSuffix(path, ".test") {
 			return err
 		}
-		if d.IsDir() {
-			if d.Name() == "bin" || d.Name() == "dist" || d.Name() == ".wherry" {
+		if entry.IsDir() {
+			if entry.Name() == "bin" || entry.Name() == "dist" || entry.Name() == ".wherry" {
 				return fs.SkipDir
 			}
 			return nil
 		}
+
 		content, err := os.ReadFile(path)
 		if err == nil {
 			visit(path, content)

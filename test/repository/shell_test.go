@@ -16,7 +16,9 @@ import (
 )
 
 var (
-	shellBlock     = regexp.MustCompile("(?ms)^ *```(sh|bash|zsh|shell|console)\\b[^\n]*\n(.*?)^ *```")
+	// shellBlock captures the language and the content of a fenced shell block.
+	shellBlock = regexp.MustCompile("(?ms)^ *```(sh|bash|zsh|shell|console)\\b[^\n]*\n(.*?)^ *```")
+	// promptedLine captures a command after a "$ " prompt, with its continuation lines.
 	promptedLine   = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*.*\n)`)
 	templateAction = regexp.MustCompile(`\{\{.*?\}\}`)
 	// quotedText matches an escaped character, a text in quotes, or a quoted here-document.
@@ -26,20 +28,41 @@ var (
 // zshRules match what an interactive zsh with its default options reads differently from a script.
 var zshRules = []struct {
 	pattern        *regexp.Regexp
-	inDoubleQuotes bool
+	inDoubleQuotes bool // the rule also applies inside double quotes
 	advice         string
 }{
-	{regexp.MustCompile(`(^|[\s;])#`), false, "# starts no comment: move the remark into the text"},
-	{regexp.MustCompile(`[^$][*?]|\[[^\s\[]`), false, "a pattern that matches no file is an error: quote *, ? and ["},
-	{regexp.MustCompile(`\s=\S`), false, "a word that begins with = names a command: quote it"},
-	{regexp.MustCompile(`\bmake\s.*=~`), false, "~ after = is not expanded in an argument: write $HOME"},
-	{regexp.MustCompile(`[^$]![^\s=(]`), true, "! recalls an earlier command: put it in single quotes"},
-	{regexp.MustCompile(`\$\w+(\[|:[aAcehlPqQrstu])`), true, "[ or : after a variable changes its value: write ${NAME}"},
+	{
+		pattern: regexp.MustCompile(`(^|[\s;])#`),
+		advice:  "# starts no comment: move the remark into the text",
+	},
+	{
+		pattern: regexp.MustCompile(`[^$][*?]|\[[^\s\[]`),
+		advice:  "a pattern that matches no file is an error: quote *, ? and [",
+	},
+	{
+		pattern: regexp.MustCompile(`\s=\S`),
+		advice:  "a word that begins with = names a command: quote it",
+	},
+	{
+		pattern: regexp.MustCompile(`\bmake\s.*=~`),
+		advice:  "~ after = is not expanded in an argument: write $HOME",
+	},
+	{
+		pattern:        regexp.MustCompile(`[^$]![^\s=(]`),
+		inDoubleQuotes: true,
+		advice:         "! recalls an earlier command: put it in single quotes",
+	},
+	{
+		pattern:        regexp.MustCompile(`\$\w+(\[|:[aAcehlPqQrstu])`),
+		inDoubleQuotes: true,
+		advice:         "[ or : after a variable changes its value: write ${NAME}",
+	},
 }
 
 // zshFindings returns the advice of each rule that the commands break.
 func zshFindings(commands string) (found []string) {
 	for _, rule := range zshRules {
+		// Blank out the text that quoting protects from this rule.
 		active := quotedText.ReplaceAllStringFunc(commands, func(quoted string) string {
 			if rule.inDoubleQuotes && quoted[0] == '"' {
 				return quoted
@@ -56,22 +79,25 @@ func zshFindings(commands string) (found []string) {
 // pastedFrom returns what a reader pastes: each shell block, and each command of a console block.
 func pastedFrom(page string) (pasted []string) {
 	for _, block := range shellBlock.FindAllStringSubmatch(page, -1) {
-		if block[1] != "console" {
-			pasted = append(pasted, block[2])
+		language, content := block[1], block[2]
+		if language != "console" {
+			pasted = append(pasted, content)
 			continue
 		}
-		for _, line := range promptedLine.FindAllStringSubmatch(block[2], -1) {
+		for _, line := range promptedLine.FindAllStringSubmatch(content, -1) {
 			pasted = append(pasted, line[1])
 		}
 	}
 	return pasted
 }
 
+// Commands in the manual and in templates must work when pasted into zsh, the default shell of
+// macOS.
 func TestShellBlocksWorkInZsh(t *testing.T) {
 	for _, ext := range []string{".md", ".txtar", ".txt"} {
 		seen := 0
-		for path, text := range readAll(t, ext) {
-			// A base is the scaffold of an earlier release.
+		for path, text := range readFilesWithExt(t, ext) {
+			// Files named base-* hold the templates of earlier releases, which cannot change.
 			if strings.Contains(path, "testdata") || strings.HasPrefix(filepath.Base(path), "base-") {
 				continue
 			}
@@ -92,7 +118,13 @@ func TestShellBlocksWorkInZsh(t *testing.T) {
 }
 
 func TestPastedFrom(t *testing.T) {
-	got := pastedFrom("# Title\n```sh background\na\nb\n```\n```yaml\n# c\n```\n  ```console\n  $ d \\\n e\n  [output]\n  $ f\n  ```\n")
+	const page = "# Title\n" +
+		"```sh background\na\nb\n```\n" + // pasted as a whole
+		"```yaml\n# c\n```\n" + // not a shell block
+		"  ```console\n  $ d \\\n e\n  [output]\n  $ f\n  ```\n" // two commands, and output
+
+	got := pastedFrom(page)
+
 	if want := []string{"a\nb\n", "d \\\n e\n", "f\n"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -106,25 +138,41 @@ func TestZshRulesAgreeWithZsh(t *testing.T) {
 	if _, err := exec.LookPath("zsh"); err != nil {
 		t.Skip("install zsh to run this test")
 	}
+
 	for _, line := range []string{
+		// Comments.
 		`echo a # b`, `echo a # Wherry's tests`, `echo a#b '# c' "# d" \#`,
-		`echo *.go`, `echo host/readyz?verbose`, `echo {.items[0]}`, `echo '*' "a?b" '{.items[0]}' ./... ^a $?`, `[ a = a ] && echo a`,
+		// Glob patterns.
+		`echo *.go`, `echo host/readyz?verbose`, `echo {.items[0]}`,
+		`echo '*' "a?b" '{.items[0]}' ./... ^a $?`, `[ a = a ] && echo a`,
+		// Expansion of = and ~.
 		`echo =ls`, `[ a == a ] && echo a`, `echo a=b`,
 		`echo make DIR=~/a`, `echo make DIR=$HOME/a ~/a`,
+		// History expansion.
 		`echo "a!b"`, `echo 'a!b' a!=b`, `! false && echo a`,
+		// Modifiers and subscripts of variables.
 		`A=B; echo $A:latest`, `A=B; echo "$A[0]"`, `A=B; echo ${A}:latest $A:v1 $A:80`,
+		// Apostrophes that start no quotation.
 		"cat <<'END'\n# it's [a]!b\nEND", `echo "it's" * "it's"`,
 	} {
 		home := t.TempDir()
-		bash, zsh := paste(t, home, line, "bash"), paste(t, home, line, "zsh", "-f", "-i", "+m", "+Z")
-		if found := zshFindings(line + "\n"); bash == "" || (len(found) > 0) != (bash != zsh) {
+		bash := runInShell(t, home, line, "bash")
+		// Interactive, but without startup files, job control and the line editor.
+		zsh := runInShell(t, home, line, "zsh", "-f", "-i", "+m", "+Z")
+		if bash == "" {
+			t.Errorf("%s: bash prints nothing, so the case compares nothing", line)
+		}
+
+		found := zshFindings(line + "\n")
+
+		if rejected, shellsDiffer := len(found) > 0, bash != zsh; rejected != shellsDiffer {
 			t.Errorf("%s: bash prints %q and zsh %q, but the rules find %q", line, bash, zsh, found)
 		}
 	}
 }
 
-// paste returns the standard output of a shell that reads a line.
-func paste(t *testing.T, home, line, shell string, flags ...string) string {
+// runInShell returns the standard output of a shell that reads a line.
+func runInShell(t *testing.T, home, line, shell string, flags ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, shell, flags...)

@@ -28,62 +28,76 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestRun follows the first screen of the README.
+// The README's quick start must work: "make run" prints a line to paste into a shell, the example
+// reconciles its sample, and Ctrl-C prints how to start again.
 func TestRun(t *testing.T) {
 	server, err := program.Find(t.Context(), t.Output())
 	harness.Must(t, err)
-	cmd := makeCommand(t, linkedClone(t), "run")
-	cmd.Env = append(cmd.Env, program.Env+"="+server)
-	out, err := cmd.StdoutPipe()
-	harness.Must(t, err)
-	cmd.Stderr = cmd.Stdout
-	harness.Must(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // make reports the interrupt as a failure
-	lines := bufio.NewScanner(out)
+	cmd, lines := startMake(t, linkedClone(t), "run", server)
 
-	export := lineWith(t, lines, "export KUBECONFIG=")
+	export := waitForLine(t, lines, "export KUBECONFIG=")
 	kubeconfig, err := exec.CommandContext(t.Context(), "sh", "-c", export+` && cat "$KUBECONFIG"`).CombinedOutput()
 	if err != nil {
 		t.Fatalf("paste %s: %v\n%s", export, err, kubeconfig)
 	}
-	scale(t, kubeconfig)
+	checkSampleScales(t, kubeconfig)
 
-	harness.Must(t, syscall.Kill(-cmd.Process.Pid, syscall.SIGINT))
-	if got, want := lineWith(t, lines, "start it again"), ": make run"; !strings.HasSuffix(got, want) {
+	pressCtrlC(t, cmd)
+	got := waitForLine(t, lines, "start it again")
+	if want := ": make run"; !strings.HasSuffix(got, want) {
 		t.Errorf("the advice after Ctrl-C is %q, want it to end with %q", got, want)
 	}
 }
 
-// The data directory can be one of wherry cluster, where Kubernetes' own controller has written the
-// status of a ReplicaSet.
+// The example must also start on a data directory from "wherry cluster", in which Kubernetes' own
+// controller has written the status of a ReplicaSet.
 func TestRunAfterAnotherController(t *testing.T) {
 	server, err := program.Find(t.Context(), t.Output())
 	harness.Must(t, err)
 	clone := linkedClone(t)
-	leaveReplicaSet(t, server, filepath.Join(clone, ".wherry"))
+	storeReplicaSetWithStatus(t, server, filepath.Join(clone, ".wherry"))
 
-	for target, want := range map[string]string{"run": "export KUBECONFIG=", "run-shards": "Starting workers"} {
+	for target, startedMessage := range map[string]string{
+		"run":        "export KUBECONFIG=",
+		"run-shards": "Starting workers",
+	} {
 		t.Run(target, func(t *testing.T) {
-			cmd := makeCommand(t, clone, target)
-			cmd.Env = append(cmd.Env, program.Env+"="+server)
-			out, err := cmd.StdoutPipe()
-			harness.Must(t, err)
-			cmd.Stderr = cmd.Stdout
-			harness.Must(t, cmd.Start())
-			t.Cleanup(func() { _ = cmd.Wait() }) // make reports the interrupt as a failure
-			lines := bufio.NewScanner(out)
+			cmd, lines := startMake(t, clone, target, server)
+			waitForLine(t, lines, startedMessage)
 
-			lineWith(t, lines, want)
-			harness.Must(t, syscall.Kill(-cmd.Process.Pid, syscall.SIGINT))
-			lineWith(t, lines, "start it again")
+			pressCtrlC(t, cmd)
+			waitForLine(t, lines, "start it again")
 		})
 	}
 }
 
-// leaveReplicaSet runs a whole cluster in a data directory until a ReplicaSet has a status.
-func leaveReplicaSet(t *testing.T, server, dir string) {
+// startMake starts a make target with an existing API server binary. It returns the process and its
+// combined output.
+func startMake(t *testing.T, dir, target, server string) (*exec.Cmd, *bufio.Scanner) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), server, "--cluster", "--data-dir", dir, "--ready-json", "--exit-on-stdin-eof")
+	cmd := makeCommand(t, dir, target)
+	cmd.Env = append(cmd.Env, program.Env+"="+server)
+	out, err := cmd.StdoutPipe()
+	harness.Must(t, err)
+	cmd.Stderr = cmd.Stdout
+
+	harness.Must(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // make reports the interrupt as a failure
+	return cmd, bufio.NewScanner(out)
+}
+
+// pressCtrlC interrupts the command's whole process group, as a terminal does.
+func pressCtrlC(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	harness.Must(t, syscall.Kill(-cmd.Process.Pid, syscall.SIGINT))
+}
+
+// storeReplicaSetWithStatus runs a whole cluster in a data directory until a ReplicaSet has a
+// status.
+func storeReplicaSetWithStatus(t *testing.T, server, dir string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), server,
+		"--cluster", "--data-dir", dir, "--ready-json", "--exit-on-stdin-eof")
 	cmd.Stderr = t.Output()
 	stdin, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
@@ -92,27 +106,35 @@ func leaveReplicaSet(t *testing.T, server, dir string) {
 	var ready struct{ Kubeconfig string }
 	harness.Must(t, json.NewDecoder(stdout).Decode(&ready))
 
-	c, labels := clientFor(t, []byte(ready.Kubeconfig)), map[string]string{"app": "hello"}
+	c := clientFor(t, []byte(ready.Kubeconfig))
+	labels := map[string]string{"app": "hello"}
 	hello := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "hello"}}
-	hello.Spec.Selector, hello.Spec.Template.Labels = &metav1.LabelSelector{MatchLabels: labels}, labels
+	hello.Spec.Selector = &metav1.LabelSelector{MatchLabels: labels}
+	hello.Spec.Template.Labels = labels
 	hello.Spec.Template.Spec.Containers = []corev1.Container{{Name: "hello", Image: "hello"}}
 	harness.Must(t, c.Create(t.Context(), hello))
+
 	harness.Eventually(t, "the ReplicaSet has a status", func() error {
-		if err := c.Get(t.Context(), client.ObjectKeyFromObject(hello), hello); err != nil || hello.Status.Replicas == 1 {
+		if err := c.Get(t.Context(), client.ObjectKeyFromObject(hello), hello); err != nil {
 			return err
 		}
-		return fmt.Errorf("it has %d replicas, want 1", hello.Status.Replicas)
+		if hello.Status.Replicas != 1 {
+			return fmt.Errorf("it has %d replicas, want 1", hello.Status.Replicas)
+		}
+		return nil
 	})
 }
 
-// linkedClone returns a directory with links to the sources, below a go.work that does not use it.
+// linkedClone imitates a fresh clone with links to this checkout. Its parent directory has an
+// unrelated go.work, which the Makefile must ignore.
 func linkedClone(t *testing.T) string {
 	t.Helper()
 	source, err := filepath.Abs(root)
 	harness.Must(t, err)
 	entries, err := os.ReadDir(source)
 	harness.Must(t, err)
-	dir := directory(t, awkwardName)
+	dir := newDirNamed(t, awkwardName)
+
 	for _, entry := range entries {
 		if name := entry.Name(); name != "bin" && !strings.HasPrefix(name, ".") {
 			harness.Must(t, os.Symlink(filepath.Join(source, name), filepath.Join(dir, name)))
@@ -123,7 +145,8 @@ func linkedClone(t *testing.T) string {
 	return dir
 }
 
-func lineWith(t *testing.T, lines *bufio.Scanner, part string) string {
+// waitForLine reads and logs lines until one contains part, and returns that line.
+func waitForLine(t *testing.T, lines *bufio.Scanner, part string) string {
 	t.Helper()
 	for lines.Scan() {
 		t.Log(lines.Text())
@@ -145,11 +168,14 @@ func clientFor(t *testing.T, kubeconfig []byte) client.Client {
 	return c
 }
 
-func scale(t *testing.T, kubeconfig []byte) {
+// checkSampleScales scales the example's ReplicaSet to five pods, and waits until they are ready.
+func checkSampleScales(t *testing.T, kubeconfig []byte) {
 	t.Helper()
 	c := clientFor(t, kubeconfig)
 	web := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
-	harness.Must(t, c.Patch(t.Context(), web, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":5}}`))))
+	patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":5}}`))
+	harness.Must(t, c.Patch(t.Context(), web, patch))
+
 	harness.Eventually(t, "the ReplicaSet is scaled", func() error {
 		if err := c.Get(t.Context(), client.ObjectKeyFromObject(web), web); err != nil {
 			return err

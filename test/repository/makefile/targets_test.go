@@ -26,14 +26,15 @@ const (
 	awkwardName = "Tom's Projects (R&D, 100%) [#1] Übung"
 )
 
-// recorder stands for go and for what go builds. It prints its arguments, and the variables with paths.
-const recorder = `#!/bin/sh
+// printArgsScript replaces every program that the Makefile runs. It prints its arguments and some
+// path variables, each in angle brackets, so that wrong word splitting is visible.
+const printArgsScript = `#!/bin/sh
 printf '<%s>' "$0" "$@" "$WHERRY_APISERVER" "$GOBIN" "$GOWORK" >&2
 echo >&2
 `
 
-// directory creates a directory of this name, whose path has no symbolic link.
-func directory(t *testing.T, name string) string {
+// newDirNamed creates a directory of this name, whose path has no symbolic link.
+func newDirNamed(t *testing.T, name string) string {
 	t.Helper()
 	parent, err := filepath.EvalSymlinks(t.TempDir())
 	harness.Must(t, err)
@@ -49,34 +50,44 @@ func makeCommand(t *testing.T, dir string, args ...string) *exec.Cmd {
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, "make", args...)
 	cmd.Dir = dir
-	cmd.Env = slices.DeleteFunc(cmd.Environ(), regexp.MustCompile(`^(MAKE\w*|MFLAGS|PKG|RUN|WHERRY_APISERVER)=`).MatchString)
+	fromOuterMake := regexp.MustCompile(`^(MAKE\w*|MFLAGS|PKG|RUN|WHERRY_APISERVER)=`)
+	cmd.Env = slices.DeleteFunc(cmd.Environ(), fromOuterMake.MatchString)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
 }
 
-func read(t *testing.T, name string) string {
+func readRepoFile(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, name))
 	harness.Must(t, err)
 	return string(text)
 }
 
-// skeleton returns a directory with the Makefile and what its recipes need, and recorders as programs.
-func skeleton(t *testing.T, name string) string {
+// newFakeClone returns a directory with the real Makefile, stubs for the files that its recipes
+// read, and printArgsScript in place of each program.
+func newFakeClone(t *testing.T, name string) string {
 	t.Helper()
 	files := map[string]string{
-		"Makefile": read(t, "Makefile"), "test/deprecated.mk": read(t, "test/deprecated.mk"),
-		"test/bench/go.sum": "", "test/apiserver/LDFLAGS": "", "test/release/testdata/memo/go.mod": "", "a_test.go": "func FuzzA",
+		"Makefile":                          readRepoFile(t, "Makefile"),
+		"test/deprecated.mk":                readRepoFile(t, "test/deprecated.mk"),
+		"test/bench/go.sum":                 "",
+		"test/apiserver/LDFLAGS":            "",
+		"test/release/testdata/memo/go.mod": "",
+		"a_test.go":                         "func FuzzA",
 	}
 	// The real date would give two runs of soak-faults different seeds.
-	for _, program := range []string{"bin/go", "bin/gofmt", "bin/date", "bin/apiserver", "bin/wherry", "bin/govulncheck", ".ci/lint"} {
-		files[program] = recorder
+	for _, program := range []string{
+		"bin/go", "bin/gofmt", "bin/date", "bin/apiserver", "bin/wherry", "bin/govulncheck", ".ci/lint",
+	} {
+		files[program] = printArgsScript
 	}
-	for module := range strings.FieldsSeq(regexp.MustCompile(`MODULES := (.*)`).FindStringSubmatch(files["Makefile"])[1]) {
+	modules := regexp.MustCompile(`MODULES := (.*)`).FindStringSubmatch(files["Makefile"])[1]
+	for module := range strings.FieldsSeq(modules) {
 		files[module+"/go.mod"] = ""
 	}
-	dir := directory(t, name)
+
+	dir := newDirNamed(t, name)
 	for file, text := range files {
 		file = filepath.Join(dir, file)
 		harness.Must(t, os.MkdirAll(filepath.Dir(file), 0o700))
@@ -85,8 +96,9 @@ func skeleton(t *testing.T, name string) string {
 	return dir
 }
 
-// recorded returns what make prints in a skeleton, with CLONE for the skeleton's path.
-func recorded(t *testing.T, dir string, args ...string) string {
+// runMake runs make in a fake clone. It returns the output, with the clone's path replaced by
+// CLONE.
+func runMake(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	cmd := makeCommand(t, dir, append([]string{"--silent"}, args...)...)
 	cmd.Env = append(cmd.Env, "PATH="+dir+"/bin:"+os.Getenv("PATH"), "HOME="+dir+"/home", "GOWORK="+dir+"/go.work")
@@ -97,55 +109,68 @@ func recorded(t *testing.T, dir string, args ...string) string {
 	return strings.ReplaceAll(string(out), dir, "CLONE")
 }
 
+// Every recipe must quote its paths: special characters in the clone's name must not change the
+// arguments that programs get.
 func TestTargetsDoTheSameInAnyDirectory(t *testing.T) {
-	plain, awkward := skeleton(t, "plain"), skeleton(t, awkwardName)
-	targets := regexp.MustCompile(`(?m)^([a-z][a-z./-]*):`).FindAllStringSubmatch(read(t, "Makefile")+read(t, "test/deprecated.mk"), -1)
+	plain, awkward := newFakeClone(t, "plain"), newFakeClone(t, awkwardName)
+	makefiles := readRepoFile(t, "Makefile") + readRepoFile(t, "test/deprecated.mk")
+	targets := regexp.MustCompile(`(?m)^([a-z][a-z./-]*):`).FindAllStringSubmatch(makefiles, -1)
 	if len(targets) < 30 {
 		t.Fatalf("found only the targets %q", targets)
 	}
-	for _, target := range targets {
-		t.Run(target[1], func(t *testing.T) {
-			if got, want := recorded(t, awkward, target[1]), recorded(t, plain, target[1]); got != want || got == "" {
+
+	for _, match := range targets {
+		target := match[1]
+		t.Run(target, func(t *testing.T) {
+			got := runMake(t, awkward, target)
+			want := runMake(t, plain, target)
+
+			if got == "" {
+				t.Error("the target printed nothing")
+			}
+			if got != want {
 				t.Errorf("got\n%s\nwant, as in a plain directory,\n%s", got, want)
 			}
 		})
 	}
 }
 
+// The value of a make variable must arrive as one unchanged argument. Only a leading ~ is expanded.
 func TestVariablesReachThePrograms(t *testing.T) {
-	dir := skeleton(t, awkwardName)
-	for _, c := range []struct{ target, variable, want string }{
-		{"run", "OTHER=1", "<--data-dir><CLONE/.wherry>"},
-		{"run", "DATA=", "<--data-dir><.wherry>"},
-		{"run", "DATA=../" + awkwardName, "<--data-dir><../" + awkwardName + ">"},
-		{"run", "DATA=~/my  data", "<--data-dir><CLONE/home/my  data>"},
-		{"run-shards", "DATA=a ~/b'~/c", "<--data-dir><a ~/b'~/c>"},
-		{"run", "WHERRY_APISERVER=" + dir + "/bin/wherry", "<CLONE/bin/wherry><--data-dir>"},
-		{"new", "DIR=~/" + awkwardName, "<--><CLONE/home/" + awkwardName + ">"},
-		{"migrate", "DIR=~/operator", "<--><CLONE/home/operator>"},
-		{"test", "RUN=TestA/the_user's$|B", "<-run><TestA/the_user's$|B>"},
+	dir := newFakeClone(t, awkwardName)
+	for _, test := range []struct{ target, variable, want string }{
+		{target: "run", variable: "OTHER=1", want: "<--data-dir><CLONE/.wherry>"}, // DATA is unset
+		{target: "run", variable: "DATA=", want: "<--data-dir><.wherry>"},
+		{target: "run", variable: "DATA=../" + awkwardName, want: "<--data-dir><../" + awkwardName + ">"},
+		{target: "run", variable: "DATA=~/my  data", want: "<--data-dir><CLONE/home/my  data>"},
+		{target: "run-shards", variable: "DATA=a ~/b'~/c", want: "<--data-dir><a ~/b'~/c>"},
+		{target: "run", variable: "WHERRY_APISERVER=" + dir + "/bin/wherry", want: "<CLONE/bin/wherry><--data-dir>"},
+		{target: "new", variable: "DIR=~/" + awkwardName, want: "<--><CLONE/home/" + awkwardName + ">"},
+		{target: "migrate", variable: "DIR=~/operator", want: "<--><CLONE/home/operator>"},
+		{target: "test", variable: "RUN=TestA/the_user's$|B", want: "<-run><TestA/the_user's$|B>"},
 	} {
-		if got := recorded(t, dir, c.target, c.variable); !strings.Contains(got, c.want) {
-			t.Errorf("make %s %s: got\n%s\nwant %s", c.target, c.variable, got, c.want)
+		if got := runMake(t, dir, test.target, test.variable); !strings.Contains(got, test.want) {
+			t.Errorf("make %s %s: got\n%s\nwant %s", test.target, test.variable, got, test.want)
 		}
 	}
 }
 
+// A target announces a slow build only if its binary does not exist yet.
 func TestOnlyTheFirstRunAnnouncesItsBuilds(t *testing.T) {
-	for _, c := range []struct{ target, binary, want string }{
-		{"apiserver", "bin/apiserver", "Getting the API server"},
-		{"run", "bin/replicaset", "Compiling the example"},
-		{"run-shards", "bin/replicaset", "Compiling the example"},
+	for _, test := range []struct{ target, binary, want string }{
+		{target: "apiserver", binary: "bin/apiserver", want: "Getting the API server"},
+		{target: "run", binary: "bin/replicaset", want: "Compiling the example"},
+		{target: "run-shards", binary: "bin/replicaset", want: "Compiling the example"},
 	} {
-		dir := skeleton(t, awkwardName)
-		harness.Must(t, os.WriteFile(filepath.Join(dir, c.binary), nil, 0o600))
-		if got := recorded(t, dir, c.target); strings.Contains(got, c.want) {
-			t.Errorf("make %s with %s: got\n%s\nwant no %q", c.target, c.binary, got, c.want)
+		dir := newFakeClone(t, awkwardName)
+		harness.Must(t, os.WriteFile(filepath.Join(dir, test.binary), nil, 0o600))
+		if got := runMake(t, dir, test.target); strings.Contains(got, test.want) {
+			t.Errorf("make %s with %s: got\n%s\nwant no %q", test.target, test.binary, got, test.want)
 		}
 
-		harness.Must(t, os.Remove(filepath.Join(dir, c.binary)))
-		if got := recorded(t, dir, c.target); !strings.Contains(got, c.want) {
-			t.Errorf("make %s without %s: got\n%s\nwant %q", c.target, c.binary, got, c.want)
+		harness.Must(t, os.Remove(filepath.Join(dir, test.binary)))
+		if got := runMake(t, dir, test.target); !strings.Contains(got, test.want) {
+			t.Errorf("make %s without %s: got\n%s\nwant %q", test.target, test.binary, got, test.want)
 		}
 	}
 }
