@@ -11,33 +11,46 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// Shortly before go test's -timeout, Explore gives up and says what it was doing.
 func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 	env := server(t)
 	clean, err := env.Snapshot(t.Context())
 	harness.Must(t, err)
 
-	const unrest = "did not become idle within 0s"
-	for _, c := range []struct {
-		name    string
-		lastRun int
-		want    []string
-	}{
-		{"before the start", 0, []string{"no plan is tried", "raise -timeout"}},
-		{"without a fault", 1, []string{"without any fault", unrest, "raise -timeout"}},
-		{"in a plan", 3, []string{"it may show no bug", firstStatus, unrest, "no time is left for 1 plans"}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Setenv(planVariable, serverError+firstStatus)
-			late, runs := &harness.LateTest{T: t}, 0
-			late.Late.Store(c.lastRun == 0)
-			s := scenarioOf(childThenReady, func(context.Context, client.Client) error {
-				late.Late.Store(runs == c.lastRun)
+	// Explore runs a scenario twice without a fault, and then once for each planned fault.
+	const notIdle = "did not become idle within 0s"
+	tests := []struct {
+		name           string
+		outOfTimeInRun int
+		wantInFailure  []string
+	}{{
+		name: "before the start", outOfTimeInRun: 0,
+		wantInFailure: []string{"no plan is tried", "raise -timeout"},
+	}, {
+		name: "without a fault", outOfTimeInRun: 1,
+		wantInFailure: []string{"without any fault", notIdle, "raise -timeout"},
+	}, {
+		name: "in a plan", outOfTimeInRun: 3,
+		wantInFailure: []string{"it may show no bug", firstStatusUpdate, notIdle, "no time is left for 1 plans"},
+	}}
+	for _, tc := range tests {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Setenv(planVariable, serverError+firstStatusUpdate) // Try only this fault.
+			// A LateTest can pretend that its deadline is near, and records failures.
+			lateTest := &harness.LateTest{T: t}
+			lateTest.Late.Store(tc.outOfTimeInRun == 0)
+			currentRun := 0
+			runOutOfTime := func(context.Context, client.Client) error {
+				lateTest.Late.Store(currentRun == tc.outOfTimeInRun)
 				return nil
-			})
-			s.Reset = func() { runs++ }
+			}
+			scenario := newAppScenario(childThenReady, runOutOfTime)
+			scenario.Reset = func() { currentRun++ }
 
-			late.WantFailure(func() { Explore(late, env, s) }, c.want...)
-			harness.Must(t, env.Restore(t.Context(), clean)) // Explore may have had too little time for that
+			lateTest.WantFailure(func() { Explore(lateTest, env, scenario) }, tc.wantInFailure...)
+
+			// Explore may have had too little time to clean up the shared server.
+			harness.Must(t, env.Restore(t.Context(), clean))
 		})
 	}
 }

@@ -6,16 +6,18 @@ package fault
 import (
 	"context"
 	"errors"
-	"strings"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// The steps are those of the first example in doc.go, for an App whose child is a ConfigMap.
+// People copy the first example in doc.go, so it must fail for a reconciler that does nothing.
+// Its third step, hasChild, ensures that. Here the child is a ConfigMap.
 func TestFirstExampleNeedsAWorkingReconciler(t *testing.T) {
 	t.Parallel()
 	app := newApp("one", "red")
@@ -23,24 +25,24 @@ func TestFirstExampleNeedsAWorkingReconciler(t *testing.T) {
 		return c.Get(ctx, client.ObjectKeyFromObject(app), &corev1.ConfigMap{})
 	}
 	env := server(t)
-	try := func(do func(context.Context, client.Client, *App) error) error {
+	exploreExample := func(reconcile func(context.Context, client.Client, *App) error) error {
 		_, err := explore(t.Context(), env, Scenario{
 			Options: ctrl.Options{Scheme: scheme},
-			Setup:   func(mgr ctrl.Manager) error { return forApps(mgr, do) },
+			Setup:   func(mgr ctrl.Manager) error { return forApps(mgr, reconcile) },
 			Steps:   []Step{Create(app), Patch(app, `{"spec":{"color":"blue"}}`), hasChild, Delete(app)},
 			Settle:  settle,
-			Skip:    []string{"*"}, // the runs without a fault show it
+			Skip:    []string{"*"}, // Inject no faults.
 		}, options{say: silent})
 		return err
 	}
 
-	if err := try(func(ctx context.Context, c client.Client, app *App) error { return ensureChild(ctx, c, app, app.Name) }); err != nil {
-		t.Errorf("a working reconciler: got %v, want no error", err)
-	}
+	err := exploreExample(func(ctx context.Context, c client.Client, app *App) error {
+		return ensureChild(ctx, c, app, app.Name)
+	})
+	expect.ErrorIs(t, "working reconciler", err, nil)
 
-	const want = "step 3 fails"
-	err := try(func(context.Context, client.Client, *App) error { return errors.New(diskIsFull) })
-	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("a reconciler that always fails: got %v, want %q", err, want)
-	}
+	err = exploreExample(func(context.Context, client.Client, *App) error {
+		return errors.New(diskIsFull)
+	})
+	expect.Contains(t, "reconciler that always fails", fmt.Sprint(err), "step 3 fails")
 }

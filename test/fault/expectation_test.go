@@ -16,124 +16,255 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// listingOf reads objects such as "pods web spec: {x: 1}", separated by semicolons. $A and $B differ between runs, $H is the hash of $A,
-// and $E has $A in base64.
-func listingOf(t *testing.T, text string, run int) listing {
+// parseListing reads the objects of one run. They are separated by semicolons, and each is written
+// as "RESOURCE NAME FIELDS", with the fields in YAML: "pods web spec: {x: 1}; maps config".
+//
+// $A and $B stand for two random values, which differ between the runs 0, 1 and 2. $HASH_A is the
+// SHA-256 hash of $A, and $ENCODED_A is "user:$A" in base64.
+func parseListing(t *testing.T, text string, run int) listing {
 	t.Helper()
-	a := strings.Repeat("bcd"[run:run+1], 5)
-	text = strings.NewReplacer("$A", a, "$B", strings.Repeat("xwz"[run:run+1], 5), "$H", fmt.Sprintf("h%x", sha256.Sum256([]byte(a)))).Replace(text)
-	text = strings.ReplaceAll(text, "$E", base64.StdEncoding.EncodeToString([]byte("user:"+a)))
-	l := listing{}
-	for line := range strings.SplitSeq(text, ";") {
-		parts := strings.SplitN(strings.TrimSpace(line)+" ", " ", 3)
+	// These look like the suffixes of generated names.
+	a := []string{"bbbbb", "ccccc", "ddddd"}[run]
+	b := []string{"xxxxx", "wwwww", "zzzzz"}[run]
+	text = strings.NewReplacer(
+		"$A", a,
+		"$B", b,
+		"$HASH_A", fmt.Sprintf("h%x", sha256.Sum256([]byte(a))),
+		"$ENCODED_A", base64.StdEncoding.EncodeToString([]byte("user:"+a)),
+	).Replace(text)
+
+	objects := listing{}
+	for entry := range strings.SplitSeq(text, ";") {
+		resource, rest, _ := strings.Cut(strings.TrimSpace(entry), " ")
+		name, fields, _ := strings.Cut(rest, " ")
 		var object unstructured.Unstructured
-		if err := yaml.Unmarshal([]byte("{"+parts[2]+"}"), &object.Object); err != nil {
-			t.Fatal(err)
-		}
-		object.SetName(parts[1])
-		l[parts[0]] = append(l[parts[0]], object)
+		harness.Must(t, yaml.Unmarshal([]byte("{"+fields+" }"), &object.Object))
+		object.SetName(name)
+		objects[resource] = append(objects[resource], object)
 	}
-	return l
+	return objects
 }
 
-const generated = " metadata: {generateName: j-}"
-
-// comparisons have the objects before a step (default: as after it), after it without a fault, and with one (default: the same).
-var comparisons = []struct {
-	name, before, clean, faulty, ignore string
-	moment                              moment
-	want                                string // the first difference
-}{
-	{name: "address of a new pod", clean: "pods p status: {podIP: 10.0.0.1}; apps a status: {url: '10.0.0.1:80'}",
-		faulty: "pods p status: {podIP: 10.0.0.12}; apps a status: {url: '10.0.0.12:80'}"},
-	{name: "address of the old pod", clean: "pods p status: {podIP: 10.0.0.1}; apps a status: {ip: 10.0.0.1}",
-		faulty: "pods p status: {podIP: 10.0.0.2}; apps a status: {ip: 10.0.0.1}", want: `apps a: .status.ip is "10.0.0.1", want "<address of pods p>"`},
-	{name: "node and token of a new pod", clean: "pods p spec: {nodeName: a, volumes: [{name: kube-api-access-$A}]}",
-		faulty: "pods p spec: {nodeName: b, volumes: [{name: kube-api-access-$B}]}"},
-	{name: "derived names", clean: "apps j-$A" + generated + "; maps j-$A-config; pods j-$A-$B metadata: {generateName: j-$A-}"},
-	{name: "made-up name", clean: "maps a-$A; maps a-fixed; apps a status: {map: a-$A}"},
-	{name: "made-up name twice", clean: "maps a-$A; maps a-fixed", faulty: "maps a-$A; maps a-$B; maps a-fixed", want: "maps a-*: found 2, want 1"},
-	{name: "siblings", clean: "pods j-$A" + generated + ", a: $A, b: 1; pods j-$B" + generated + ", a: $B, b: 2",
-		faulty: "pods j-$A" + generated + ", a: $A, b: 2; pods j-$B" + generated + ", a: $B, b: 1"},
-	{name: "name of a kind that is not compared", clean: "others j-$A" + generated + "; apps a status: {leader: j-$A}",
-		faulty: "others j-$A" + generated + "; apps a status: {leader: nobody}", want: `apps a: .status.leader is "nobody", want "j-*"`},
-	{name: "order of lists", clean: "apps a ports: [{port: 1}, {port: 2}], finalizers: [a, b]", faulty: "apps a ports: [{port: 2}, {port: 1}], finalizers: [b, a]"},
-	{name: "order of arguments", clean: "apps a args: [a, b]", faulty: "apps a args: [b, a]", want: `apps a: .args[0] is "b", want "a"`},
-	{name: "random keys", clean: "apps a status: {members: {$A: up}, disks: [{name: $B}]}"},
-	{name: "times", clean: fmt.Sprintf("apps a status: {a: '2026-01-02T03:04:05Z', b: '%d', c: took 1s, d: 20260102-030405}", time.Now().Unix()),
-		faulty: fmt.Sprintf("apps a status: {a: '2026-01-03T03:04:06Z', b: '%d', c: took 2.5ms, d: 20260102-030406}", time.Now().Unix()+9)},
-	{name: "traces in a status", clean: "apps a status: {conditions: [{type: Ready, status: 'True', reason: Created, message: new}]}",
-		faulty: "apps a status: {retries: 1, conditions: [{type: Degraded, status: 'False'}, {type: Ready, status: 'True', reason: Found, message: 'in default: old'}]}"},
-	{name: "error left in a condition", clean: "apps a status: {conditions: [{type: Ready, message: ok}]}",
-		faulty: "apps a status: {conditions: [{type: Ready, message: 'fault: x'}]}", want: `apps a: .status.conditions[Ready].message is "fault: x", want "ok"`},
-	{name: "condition left behind", clean: "apps a", faulty: "apps a status: {conditions: [{type: Degraded, status: 'True', reason: X}]}",
-		want: `apps a: .status.conditions[Degraded].status is "True", want ""`},
-	{name: "cause first", clean: "apps a status: {x: 1}; pods p", faulty: "apps a status: {x: 2}", want: "pods p is missing"},
-	{name: "random values", clean: "maps a x: $A, z: $B; maps b x: $A, url: 'me:$A@db', hash: $H, auth: Basic $E"},
-	{name: "random value missing", clean: "maps a x: $A", faulty: "maps a", want: `maps a: .x is missing, want "bbbbb"`},
-	{name: "other copy", clean: "maps a x: $A; maps b x: $A", faulty: "maps a x: $A; maps b x: $B", before: "apps a", want: "maps a: .x is not the same as maps b: .x"},
-	{name: "other part", clean: "maps a x: $A, url: $A@db", faulty: "maps a x: $A, url: $B@db", before: "apps a", want: "maps a: .url does not contain maps a: .x"},
-	{name: "other encoded part", clean: `maps a x: $A, conf: '{"auth":"$E"}'`, faulty: `maps a x: $B, conf: '{"auth":"$E"}'`, before: "apps a",
-		want: "maps a: .conf does not contain the base64 encoding of maps a: .x"},
-	{name: "other hash", clean: "maps a x: $A, sum: $H", faulty: "maps a x: $B, sum: $H", before: "apps a", want: "maps a: .sum does not contain the hash of maps a: .x"},
-	{name: "stale text around a password", before: "apps a", clean: "maps a x: $A, conf: blue $A", faulty: "maps a x: $A, conf: red $A",
-		want: `maps a: .conf is "red <random>", want "blue <random>"`},
-	{name: "new key", clean: "maps a x: $A", faulty: "maps a x: $B", want: "maps a: .x changed, but does not in a run without faults"},
-	{name: "rotation", before: "maps a x: $A", clean: "maps a x: $B"},
-	{name: "no rotation", before: "maps a x: $A", clean: "maps a x: $B", faulty: "maps a x: $A", want: "maps a: .x did not change, but does in a run without faults"},
-	{name: "new object", clean: "pods p metadata: {uid: $A}", faulty: "pods p metadata: {uid: $B}",
-		want: "pods p: .metadata.uid changed: the object was recreated, which does not happen in a run without faults"},
-	{name: "ID of a new disk", clean: "apps a disk: d-1", faulty: "apps a disk: d-2", moment: moment{recreated: true}},
-	{name: "ID of a second disk", clean: "apps a disk: d-1", faulty: "apps a disk: d-2", want: `apps a: .disk is "d-2", want "d-1"`},
-	{name: "skipped revision", before: "maps r1", clean: "maps r2; apps a was: paused", faulty: "maps r1; apps a", moment: moment{skipped: true}},
-	{name: "skipped deletion", before: "pods a; pods b", clean: "pods a", faulty: "pods a; pods b", moment: moment{skipped: true}, want: "pods b exists, but should not"},
-	{name: "ignored field", clean: "apps a s: {x: 1}, sx: 1", faulty: "apps a s: {x: 2}, sx: 2", ignore: ".s", want: `apps a: .sx is "2", want "1"`},
-	{name: "ignored field of a resource", clean: "apps a x: $A", faulty: "apps a x: $B", ignore: "apps: .x"},
-	{name: "ignored object", clean: "apps a; maps a; maps ab", faulty: "apps a", ignore: "maps a", want: "maps ab is missing"},
+// A comparison describes the objects around one step of a scenario, in the form of parseListing.
+type comparison struct {
+	before string // before the step; by default the same as clean
+	clean  string // after the step, in the two runs without a fault
+	faulty string // after the step, in the run with a fault; by default the same as clean
+	ignore string // an entry of Scenario.Ignore
+	moment moment // whether the fault recreated the objects, or skipped a state
+	want   string // the first reported difference; empty if there must be none
 }
 
+// Explore learns from two runs without a fault which values are random. In a run with a fault, it
+// must report real differences and tolerate the others.
 func TestDifferences(t *testing.T) {
-	for _, c := range comparisons {
-		t.Run(c.name, func(t *testing.T) {
-			e, before := newExpectation([]string{c.ignore}), cmp.Or(c.before, c.clean)
-			e.written = []string{"apps", "maps", "pods"}
-			e.add([]listing{listingOf(t, before, 0), listingOf(t, c.clean, 0)})
-			listed := slices.Concat(e.written, e.runs[0][1].mentioned(e.written))
-			e.add([]listing{listingOf(t, before, 1).only(listed), listingOf(t, c.clean, 1).only(listed)})
-			if err := e.disagreement(); err != nil {
-				t.Fatal(err)
-			}
-			c.moment.step, c.moment.before = 1, listingOf(t, before, 2)
-			got := list(e.differences(c.moment, listingOf(t, cmp.Or(c.faulty, c.clean), 2).only(listed), e.written))
-			if first, _, _ := strings.Cut(strings.TrimSpace(got), "\n"); first != c.want {
-				t.Errorf("got\n%s\nwant first %q", got, c.want)
-			}
+	for name, tc := range comparisons {
+		t.Run(name, func(t *testing.T) {
+			before, faulty := cmp.Or(tc.before, tc.clean), cmp.Or(tc.faulty, tc.clean)
+			compared := []string{"apps", "maps", "pods"}
+			expected := newExpectation([]string{tc.ignore})
+			expected.written = compared
+
+			// The first run sees every resource. Later ones list only those that turned out to matter.
+			firstResult := parseListing(t, tc.clean, 0)
+			expected.add([]listing{parseListing(t, before, 0), firstResult})
+			listed := slices.Concat(compared, firstResult.mentioned(compared))
+			expected.add([]listing{
+				parseListing(t, before, 1).only(listed),
+				parseListing(t, tc.clean, 1).only(listed),
+			})
+			harness.Must(t, expected.disagreement())
+
+			tc.moment.step, tc.moment.before = 1, parseListing(t, before, 2)
+			differences := expected.differences(tc.moment, parseListing(t, faulty, 2).only(listed), compared)
+
+			firstLine, _, _ := strings.Cut(strings.TrimSpace(list(differences)), "\n")
+			expect.Equal(t, "first difference", firstLine, tc.want)
 		})
 	}
 }
 
-func TestCertificates(t *testing.T) {
-	var leaf, authority, key [2]string
-	for i := range 2 {
-		chain, private, err := cert.GenerateSelfSignedCertKey("web", nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		parts := strings.SplitAfter(string(chain), "END CERTIFICATE-----\n")
-		leaf[i], authority[i], key[i] = parts[0], parts[1], string(private)
-	}
-	for i, want := range []bool{true, false} {
-		if signed, fits := isSignedBy(leaf[0], authority[i]), fitsKey(leaf[0], key[i]); signed != want || fits != want {
-			t.Errorf("signed %v and fits %v, want %v", signed, fits, want)
-		}
-	}
+// generated marks an object's name as generated by the API server.
+const generated = " metadata: {generateName: j-}"
+
+var comparisons = map[string]comparison{
+	// Addresses and generated names may differ, but must refer to the right object.
+	"address of a new pod": {
+		clean:  "pods p status: {podIP: 10.0.0.1}; apps a status: {url: '10.0.0.1:80'}",
+		faulty: "pods p status: {podIP: 10.0.0.12}; apps a status: {url: '10.0.0.12:80'}",
+	},
+	"address of the old pod": {
+		clean:  "pods p status: {podIP: 10.0.0.1}; apps a status: {ip: 10.0.0.1}",
+		faulty: "pods p status: {podIP: 10.0.0.2}; apps a status: {ip: 10.0.0.1}",
+		want:   `apps a: .status.ip is "10.0.0.1", want "<address of pods p>"`,
+	},
+	"node and token of a new pod": {
+		clean:  "pods p spec: {nodeName: a, volumes: [{name: kube-api-access-$A}]}",
+		faulty: "pods p spec: {nodeName: b, volumes: [{name: kube-api-access-$B}]}",
+	},
+	"derived names": {
+		clean: "apps j-$A" + generated + "; maps j-$A-config; pods j-$A-$B metadata: {generateName: j-$A-}",
+	},
+	"made-up name": {clean: "maps a-$A; maps a-fixed; apps a status: {map: a-$A}"},
+	"made-up name twice": {
+		clean: "maps a-$A; maps a-fixed", faulty: "maps a-$A; maps a-$B; maps a-fixed",
+		want: "maps a-*: found 2, want 1",
+	},
+	"siblings": {
+		clean:  "pods j-$A" + generated + ", a: $A, b: 1; pods j-$B" + generated + ", a: $B, b: 2",
+		faulty: "pods j-$A" + generated + ", a: $A, b: 2; pods j-$B" + generated + ", a: $B, b: 1",
+	},
+	"name of a kind that is not compared": {
+		clean:  "others j-$A" + generated + "; apps a status: {leader: j-$A}",
+		faulty: "others j-$A" + generated + "; apps a status: {leader: nobody}",
+		want:   `apps a: .status.leader is "nobody", want "j-*"`,
+	},
+
+	// The order of a list matters only where it has a meaning.
+	"order of lists": {
+		clean:  "apps a ports: [{port: 1}, {port: 2}], finalizers: [a, b]",
+		faulty: "apps a ports: [{port: 2}, {port: 1}], finalizers: [b, a]",
+	},
+	"order of arguments": {
+		clean: "apps a args: [a, b]", faulty: "apps a args: [b, a]",
+		want: `apps a: .args[0] is "b", want "a"`,
+	},
+
+	// A status may have other times and show that there was a retry, but must not keep an error.
+	"random keys": {clean: "apps a status: {members: {$A: up}, disks: [{name: $B}]}"},
+	"times": {
+		clean: fmt.Sprintf("apps a status: {a: '2026-01-02T03:04:05Z', b: '%d', c: took 1s, d: 20260102-030405}",
+			time.Now().Unix()),
+		faulty: fmt.Sprintf("apps a status: {a: '2026-01-03T03:04:06Z', b: '%d', c: took 2.5ms, d: 20260102-030406}",
+			time.Now().Unix()+9),
+	},
+	"traces in a status": {
+		clean: "apps a status: {conditions: [{type: Ready, status: 'True', reason: Created, message: new}]}",
+		faulty: "apps a status: {retries: 1, conditions: [{type: Degraded, status: 'False'}, " +
+			"{type: Ready, status: 'True', reason: Found, message: 'in default: old'}]}",
+	},
+	"error left in a condition": {
+		clean:  "apps a status: {conditions: [{type: Ready, message: ok}]}",
+		faulty: "apps a status: {conditions: [{type: Ready, message: 'fault: x'}]}",
+		want:   `apps a: .status.conditions[Ready].message is "fault: x", want "ok"`,
+	},
+	"condition left behind": {
+		clean: "apps a", faulty: "apps a status: {conditions: [{type: Degraded, status: 'True', reason: X}]}",
+		want: `apps a: .status.conditions[Degraded].status is "True", want ""`,
+	},
+	"cause first": {
+		clean: "apps a status: {x: 1}; pods p", faulty: "apps a status: {x: 2}",
+		want: "pods p is missing",
+	},
+
+	// Random values, such as passwords, must still match their copies, encodings and hashes.
+	"random values": {
+		clean: "maps a x: $A, z: $B; maps b x: $A, url: 'me:$A@db', hash: $HASH_A, auth: Basic $ENCODED_A",
+	},
+	"random value missing": {
+		clean: "maps a x: $A", faulty: "maps a",
+		want: `maps a: .x is missing, want "bbbbb"`,
+	},
+	"other copy": {
+		before: "apps a", clean: "maps a x: $A; maps b x: $A", faulty: "maps a x: $A; maps b x: $B",
+		want: "maps a: .x is not the same as maps b: .x",
+	},
+	"other part": {
+		before: "apps a", clean: "maps a x: $A, url: $A@db", faulty: "maps a x: $A, url: $B@db",
+		want: "maps a: .url does not contain maps a: .x",
+	},
+	"other encoded part": {
+		before: "apps a",
+		clean:  `maps a x: $A, conf: '{"auth":"$ENCODED_A"}'`,
+		faulty: `maps a x: $B, conf: '{"auth":"$ENCODED_A"}'`,
+		want:   "maps a: .conf does not contain the base64 encoding of maps a: .x",
+	},
+	"other hash": {
+		before: "apps a", clean: "maps a x: $A, sum: $HASH_A", faulty: "maps a x: $B, sum: $HASH_A",
+		want: "maps a: .sum does not contain the hash of maps a: .x",
+	},
+	"stale text around a password": {
+		before: "apps a", clean: "maps a x: $A, conf: blue $A", faulty: "maps a x: $A, conf: red $A",
+		want: `maps a: .conf is "red <random>", want "blue <random>"`,
+	},
+
+	// A random value must change in exactly the steps in which it changes without a fault.
+	"new key": {
+		clean: "maps a x: $A", faulty: "maps a x: $B",
+		want: "maps a: .x changed, but does not in a run without faults",
+	},
+	"rotation": {before: "maps a x: $A", clean: "maps a x: $B"},
+	"no rotation": {
+		before: "maps a x: $A", clean: "maps a x: $B", faulty: "maps a x: $A",
+		want: "maps a: .x did not change, but does in a run without faults",
+	},
+	"new object": {
+		clean: "pods p metadata: {uid: $A}", faulty: "pods p metadata: {uid: $B}",
+		want: "pods p: .metadata.uid changed: the object was recreated, " +
+			"which does not happen in a run without faults",
+	},
+
+	// Some faults justify some differences.
+	"ID of a new disk": {clean: "apps a disk: d-1", faulty: "apps a disk: d-2", moment: moment{recreated: true}},
+	"ID of a second disk": {
+		clean: "apps a disk: d-1", faulty: "apps a disk: d-2",
+		want: `apps a: .disk is "d-2", want "d-1"`,
+	},
+	"skipped revision": {
+		before: "maps r1", clean: "maps r2; apps a was: paused", faulty: "maps r1; apps a",
+		moment: moment{skipped: true},
+	},
+	"skipped deletion": {
+		before: "pods a; pods b", clean: "pods a", faulty: "pods a; pods b",
+		moment: moment{skipped: true},
+		want:   "pods b exists, but should not",
+	},
+
+	// An entry of Ignore matches whole names, not prefixes.
+	"ignored field": {
+		clean: "apps a s: {x: 1}, sx: 1", faulty: "apps a s: {x: 2}, sx: 2", ignore: ".s",
+		want: `apps a: .sx is "2", want "1"`,
+	},
+	"ignored field of a resource": {clean: "apps a x: $A", faulty: "apps a x: $B", ignore: "apps: .x"},
+	"ignored object": {
+		clean: "apps a; maps a; maps ab", faulty: "apps a", ignore: "maps a",
+		want: "maps ab is missing",
+	},
 }
 
+// A certificate belongs to its own CA and key, and not to those of another with the same name.
+func TestCertificates(t *testing.T) {
+	generate := func() (leaf, ca, key string) {
+		chain, privateKey, err := cert.GenerateSelfSignedCertKey("web", nil, nil)
+		harness.Must(t, err)
+		certificates := strings.SplitAfter(string(chain), "END CERTIFICATE-----\n")
+		return certificates[0], certificates[1], string(privateKey)
+	}
+	leaf, ca, key := generate()
+	_, otherCA, otherKey := generate()
+
+	expect.Equal(t, "signed by its CA", isSignedBy(leaf, ca), true)
+	expect.Equal(t, "signed by another CA", isSignedBy(leaf, otherCA), false)
+	expect.Equal(t, "fits its key", fitsKey(leaf, key), true)
+	expect.Equal(t, "fits another key", fitsKey(leaf, otherKey), false)
+}
+
+// A report shortens long values to about 100 bytes around their first difference.
 func TestExcerpts(t *testing.T) {
-	same := strings.Repeat("x", 500)
-	if want, got := excerpts(same+"red"+same, same+"blue"); len(want) > 110 || !strings.Contains(want, "red") || !strings.HasSuffix(got, "blue") {
-		t.Errorf("got %q and %q", want, got)
+	filler := strings.Repeat("x", 500)
+
+	first, second := excerpts(filler+"red"+filler, filler+"blue")
+
+	expect.Contains(t, "first excerpt", first, "red")
+	if len(first) > 110 {
+		t.Errorf("the first excerpt has %d bytes, want at most 110", len(first))
+	}
+	if !strings.HasSuffix(second, "blue") {
+		t.Errorf("the second excerpt is %q, want it to end with blue", second)
 	}
 }

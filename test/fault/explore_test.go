@@ -7,8 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,126 +19,178 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Reset and Check extend the comparison to state outside the cluster. This controller creates a
+// second disk if its status update fails.
 func TestExternalSystem(t *testing.T) {
 	t.Parallel()
 	var disks atomic.Int32
-	s := scenarioOf(requeuing(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
+	scenario := newAppScenario(onSpecChange(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
 		if app.Status.Phase == "" {
 			disks.Add(1)
 		}
 		return 0, setPhase(ctx, c, app, "Ready")
 	}))
-	s.Reset = func() { disks.Store(0) }
-	s.Check = func(context.Context, client.Client) error {
+	scenario.Reset = func() { disks.Store(0) }
+	scenario.Check = func(context.Context, client.Client) error {
 		if n := disks.Load(); n != 1 {
 			return fmt.Errorf("%d disks", n)
 		}
 		return nil
 	}
-	r, err := explore(t.Context(), server(t), s, options{only: serverError + firstStatus, say: silent})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(r.findings) != 1 || r.findings[0].problem.text != "Check failed: 2 disks" {
-		t.Error(r.summary())
-	}
+
+	result := mustExplore(t, scenario, options{only: serverError + firstStatusUpdate})
+
+	wantFindings(t, result, 1)
+	expect.Equal(t, "problem", result.findings[0].problem.text, "Check failed: 2 disks")
 }
 
-// TestPanicOfUnmanagedController also checks that the errors of two faults make one finding. It is not parallel,
-// because all managers of the process would see the controller and its panic.
-func TestPanicOfUnmanagedController(t *testing.T) {
-	s := scenarioOf(func(mgr ctrl.Manager) error {
-		panics := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-			app := &App{}
-			if err := errors.Join(mgr.GetClient().Get(ctx, req.NamespacedName, app), setPhase(ctx, mgr.GetClient(), app, "Ready")); err != nil && ctx.Err() == nil {
-				panic(err)
-			}
-			return reconcile.Result{}, nil
-		})
-		c, err := controller.NewUnmanaged("unmanaged", controller.Options{Reconciler: panics, SkipNameValidation: new(true)})
-		if err != nil {
-			return err
+// addPanickingController adds an unmanaged controller that panics if a request fails.
+func addPanickingController(mgr ctrl.Manager) error {
+	reconciler := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+		app := &App{}
+		getErr := mgr.GetClient().Get(ctx, req.NamespacedName, app)
+		updateErr := setPhase(ctx, mgr.GetClient(), app, "Ready")
+		if err := errors.Join(getErr, updateErr); err != nil && ctx.Err() == nil {
+			panic(err)
 		}
-		return errors.Join(c.Watch(source.Kind(mgr.GetCache(), &App{}, &handler.TypedEnqueueRequestForObject[*App]{})), mgr.Add(c))
+		return reconcile.Result{}, nil
 	})
-	s.Skip = []string{"* in step", "* #2", "process", "leader", "timeout", "conflict"} // all but 429 and 500
-	r, err := explore(t.Context(), server(t), s, options{say: silent})
+	c, err := controller.NewUnmanaged("unmanaged",
+		controller.Options{Reconciler: reconciler, SkipNameValidation: new(true)})
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
-	if len(r.findings) != 1 || len(r.findings[0].same) != 1 || !strings.HasPrefix(r.findings[0].problem.text, "a reconcile panics") {
-		t.Error(r.summary())
-	}
+	apps := source.Kind(mgr.GetCache(), &App{}, &handler.TypedEnqueueRequestForObject[*App]{})
+	return errors.Join(c.Watch(apps), mgr.Add(c))
 }
 
+// A panic is found even in an unmanaged controller, and two faults that cause it make one finding.
+// The test is not parallel, because all managers of the process would see the panic.
+func TestPanicOfUnmanagedController(t *testing.T) {
+	scenario := newAppScenario(addPanickingController)
+	// This leaves two faults: the HTTP errors 429 and 500 for the first write.
+	scenario.Skip = []string{"* in step", "* #2", "process", "leader", "timeout", "conflict"}
+
+	result := mustExplore(t, scenario, options{})
+
+	wantFindings(t, result, 1)
+	wantPrefix(t, "problem", result.findings[0].problem.text, "a reconcile panics")
+	expect.Equal(t, "further plans with the same problem", len(result.findings[0].same), 1)
+}
+
+// After the deadline, plans (runs with one fault each) are only counted.
 func TestNoTimeLeft(t *testing.T) {
 	t.Parallel()
-	r, err := explore(t.Context(), server(t), scenarioOf(childThenReady), options{deadline: time.Now(), say: silent})
-	if err != nil || r.plans > 0 || r.untried == 0 {
-		t.Errorf("got %+v, %v", r, err)
+
+	result := mustExplore(t, newAppScenario(childThenReady), options{deadline: time.Now()})
+
+	expect.Equal(t, "plans tried", result.plans, 0)
+	if result.untried == 0 {
+		t.Error("got no untried plans, want some")
 	}
 }
 
+// An entry of Ignore must begin with a resource or with a dot. The last one here does neither.
 func TestIgnoreOfNoResource(t *testing.T) {
 	t.Parallel()
-	s := scenarioOf(childThenReady)
-	s.Ignore = []string{"secrets: .data", "*.apps", "status.message"}
-	if _, err := explore(t.Context(), server(t), s, options{say: silent}); err == nil || !strings.HasPrefix(err.Error(), `"status.message" in Ignore`) {
-		t.Errorf("got %v", err)
-	}
+	scenario := newAppScenario(childThenReady)
+	scenario.Ignore = []string{"secrets: .data", "*.apps", "status.message"}
+
+	_, err := explore(t.Context(), server(t), scenario, options{say: silent})
+
+	wantPrefix(t, "error", fmt.Sprint(err), `"status.message" in Ignore`)
 }
 
+// Progress is printed every ten seconds, with an estimate of the remaining time.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var got []string
-		p := newProgress(func(line string) { got = append(got, line) }, 100)
-		for r := (&report{plans: 1}); r.plans < 10; r.plans++ {
-			time.Sleep(2 * time.Second) // a plan, in the time of synctest
-			p.tried(r)
+		var lines []string
+		printer := newProgress(func(line string) { lines = append(lines, line) }, 100)
+
+		for tried := 1; tried < 10; tried++ {
+			time.Sleep(2 * time.Second)
+			printer.tried(&report{plans: tried})
 		}
-		if want := []string{"trying 100 plans", "5 of 100 plans, 0 problems, about 3m10s left"}; !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
+
+		want := []string{"trying 100 plans", "5 of 100 plans, 0 problems, about 3m10s left"}
+		expect.Equal(t, "output", lines, want)
 	})
 }
 
+// A finding includes the lines to paste into a Scenario in order to accept it.
 func TestLinesToCopy(t *testing.T) {
-	f := finding{plan: plan{restarted, "controllers in step 1"}, problem: &problem{changes: []change{{place: place{"pods a/b-*", ".spec.x[y]"}}}}}
-	for _, want := range []string{`Ignore: []string{"pods a/b-*: .spec.x[y]"},`, `Skip: []string{"restart: controllers in step 1"},`} {
-		if got := f.describe("Test"); !strings.Contains(got, want) {
-			t.Errorf("%s is not in\n%s", want, got)
-		}
+	changedField := place{object: "pods a/b-*", field: ".spec.x[y]"}
+	found := finding{
+		plan:    plan{fault: restarted, place: "controllers in step 1"},
+		problem: &problem{changes: []change{{place: changedField}}},
 	}
+
+	text := found.describe("Test")
+
+	expect.Contains(t, "finding", text, `Ignore: []string{"pods a/b-*: .spec.x[y]"},`)
+	expect.Contains(t, "finding", text, `Skip: []string{"restart: controllers in step 1"},`)
 }
 
-func TestOrderOfPlans(t *testing.T) {
-	r := &run{exploration: &exploration{}, traffic: newTraffic(plan{})}
-	r.traffic.beginStep(1)
-	r.traffic.received("pods", []byte(`{"resourceVersion":"5"}`))
-	write := func(name string, version int, phase string) {
-		sent, _ := r.traffic.begin(t.Context(), target{verb: "patch", resource: "pods", name: name}, 1, false)
-		r.traffic.end(sent, 200, "", fmt.Appendf(nil, `{"kind":"Pod","metadata":{"resourceVersion":"%d"},"status":{"phase":%q}}`, version, phase))
+// pollingRun returns the record of a run with three distinct writes: ten patches of the pod "idle"
+// that change nothing, ten of "web" that differ only in a timestamp, and a last one of "web".
+func pollingRun(t *testing.T) *run {
+	recorded := newTraffic(plan{})
+	recorded.beginStep(1)
+	recorded.received("pods", []byte(`{"resourceVersion":"5"}`))
+	patch := func(name string, newVersion int, phase string) {
+		const process, optimisticLock = 1, false
+		const response = `{"kind":"Pod","metadata":{"resourceVersion":"%d"},"status":{"phase":%q}}`
+		request := target{verb: "patch", resource: "pods", name: name}
+		sent, _ := recorded.begin(t.Context(), request, process, optimisticLock)
+		recorded.end(sent, http.StatusOK, "", fmt.Appendf(nil, response, newVersion, phase))
 	}
+
 	for i := range 10 {
-		write("idle", 5, "")
-		write("web", 6+i, fmt.Sprintf("checked at 2026-01-01T00:00:0%dZ", i))
+		patch("idle", 5, "")
+		patch("web", 6+i, fmt.Sprintf("checked at 2026-01-01T00:00:0%dZ", i))
 	}
-	write("web", 20, "done")
-	all, _ := Scenario{}.choose(plansFor(r, r))
-	want := []plan{{endsAfter, "patch pods web #1 of step 1"}, {endsAfter, "patch pods web #11 of step 1"}}
-	if len(all) != 2*7+2 || !slices.Equal(all[:2], want) || all[14].place != "patch pods idle #1 of step 1" {
-		t.Fatalf("the plans are %q", all)
+	patch("web", 20, "done")
+	return &run{exploration: &exploration{}, traffic: recorded}
+}
+
+// Repeated writes get faults only once, and writes that change nothing are tried last.
+func TestOrderOfPlans(t *testing.T) {
+	const faultsPerWrite = 7
+	const plansForWeb, plansForIdle = 2 * faultsPerWrite, 2
+	recorded := pollingRun(t)
+
+	all, _ := Scenario{}.choose(plansFor(recorded, recorded))
+
+	if want := plansForWeb + plansForIdle; len(all) != want {
+		t.Fatalf("got %d plans, want %d: %q", len(all), want, all)
 	}
-	for _, limit := range []int{14, 15} {
-		if got, _ := (Scenario{Plans: limit}).choose(plansFor(r, r)); len(got) != limit || !slices.Equal(got[:14], all[:14]) {
-			t.Errorf("%d plans are %q", limit, got)
+	expect.Equal(t, "first plans", all[:2], []plan{
+		{fault: endsAfter, place: "patch pods web #1 of step 1"},
+		{fault: endsAfter, place: "patch pods web #11 of step 1"},
+	})
+	expect.Equal(t, "plan after those for web", all[plansForWeb].place, "patch pods idle #1 of step 1")
+
+	// A limit drops the plans for "idle" first.
+	for _, limit := range []int{plansForWeb, plansForWeb + 1} {
+		chosen, _ := Scenario{Plans: limit}.choose(plansFor(recorded, recorded))
+		if len(chosen) != limit {
+			t.Fatalf("got %d plans, want %d: %q", len(chosen), limit, chosen)
 		}
+		expect.Equal(t, fmt.Sprint("plans with the limit ", limit), chosen[:plansForWeb], all[:plansForWeb])
 	}
-	for skip, want := range map[string]int{all[0].String(): 1, "leader changes": 3, "* web #1": 7, "lead": 0} {
-		if got, skipped := (Scenario{Skip: []string{skip}}).choose(plansFor(r, r)); skipped != want || len(got) != len(all)-want {
-			t.Errorf("%q skips %d plans and leaves %d, want %d skipped", skip, skipped, len(got), want)
-		}
+
+	skippedByEntry := map[string]int{
+		all[0].String():  1,
+		"leader changes": 3,              // one for each distinct write
+		"* web #1":       faultsPerWrite, // but not #11
+		"lead":           0,              // not a whole word
+	}
+	for entry, want := range skippedByEntry {
+		chosen, skipped := Scenario{Skip: []string{entry}}.choose(plansFor(recorded, recorded))
+		expect.Equal(t, "plans skipped by "+entry, skipped, want)
+		expect.Equal(t, "plans left by "+entry, len(chosen), len(all)-want)
 	}
 }

@@ -5,7 +5,6 @@ package fault
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,22 +12,29 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A controller that reads a kind without watching it misses changes to that kind. This may be
+// intended, so the report has a hint about it and no finding.
 func TestHintAboutUnwatchedKind(t *testing.T) {
 	t.Parallel()
-	s := scenarioOf(requeuing(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
-		if err := c.Get(ctx, client.ObjectKeyFromObject(app), &corev1.Secret{}); client.IgnoreNotFound(err) != nil {
+	readsSecret := func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
+		err := c.Get(ctx, client.ObjectKeyFromObject(app), &corev1.Secret{})
+		if client.IgnoreNotFound(err) != nil {
 			return 0, err
 		}
 		return 0, setPhase(ctx, c, app, "Ready")
-	}))
-	r, err := explore(t.Context(), server(t), s, options{only: serverError + firstStatus, say: silent})
-	if err != nil {
-		t.Fatal(err)
 	}
+	scenario := newAppScenario(onSpecChange(readsSecret))
+
+	// The hint does not depend on the fault, so one is enough.
+	result := mustExplore(t, scenario, options{only: serverError + firstStatusUpdate})
+
 	const want = `controller "app" reads Secret, but does not watch it`
-	if len(r.findings) > 0 || !slices.Equal(r.hints, []string{want}) || !strings.HasSuffix(r.summary(), "\nhint: "+want) {
-		t.Error(r.summary())
+	wantFindings(t, result, 0)
+	expect.Equal(t, "hints", result.hints, []string{want})
+	if !strings.HasSuffix(result.summary(), "\nhint: "+want) {
+		t.Errorf("the summary is %q, want it to end with the hint", result.summary())
 	}
 }

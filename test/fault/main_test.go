@@ -22,13 +22,14 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// maxServers is how many explorations run side by side. They mostly wait, so it does not depend on the processors.
+// maxServers limits the API servers, and so the tests that run in parallel. They mostly wait, so
+// the limit does not depend on the number of CPUs.
 const maxServers = 4
 
 var (
 	scheme *runtime.Scheme
-	// servers has those that no test uses. A nil one is not started yet.
-	servers = make(chan *envtest.Environment, maxServers)
+	// idleServers is a pool of API servers. A nil entry is a slot whose server is not started yet.
+	idleServers = make(chan *envtest.Environment, maxServers)
 )
 
 func TestMain(m *testing.M) {
@@ -40,43 +41,53 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// runTests fills the pool with empty slots, runs the tests, and stops the servers they started.
 func runTests(m *testing.M) (code int, err error) {
 	ctrl.SetLogger(logr.Discard())
 	scheme, err = newScheme()
 	if err != nil {
 		return 0, err
 	}
-	if err := flag.Set("test.parallel", fmt.Sprint(maxServers)); err != nil { // the command line is read later, and wins
+	// This is only a default, because m.Run parses the command line later.
+	if err := flag.Set("test.parallel", fmt.Sprint(maxServers)); err != nil {
 		return 0, err
 	}
 	for range maxServers {
-		servers <- nil
+		idleServers <- nil
 	}
+
 	code = m.Run()
+
 	for range maxServers {
-		if env := <-servers; env != nil {
+		if env := <-idleServers; env != nil {
 			err = errors.Join(err, env.Stop())
 		}
 	}
 	return code, err
 }
 
-// server returns a server that the test has for itself until it ends. A test must call it only once.
+// server borrows an API server from the pool until the test ends, and starts it if necessary. A
+// test must call it only once, or parallel tests could exhaust the pool and deadlock.
 func server(t *testing.T) *envtest.Environment {
 	t.Helper()
-	env := <-servers
-	t.Cleanup(func() { servers <- env })
+	env := <-idleServers
+	t.Cleanup(func() { idleServers <- env })
 	if env != nil {
 		return env
 	}
-	fresh := &envtest.Environment{ControlPlaneStartTimeout: harness.StartLimit, CRDs: []*apiextensionsv1.CustomResourceDefinition{appCRD()}}
+
+	fresh := &envtest.Environment{
+		ControlPlaneStartTimeout: harness.StartLimit,
+		CRDs:                     []*apiextensionsv1.CustomResourceDefinition{appCRD()},
+	}
 	fresh.CRDInstallOptions.MaxTime = harness.Timeout
 	config, err := fresh.Start()
 	harness.Must(t, err)
-	env = fresh
+	env = fresh // The cleanup now puts the running server into the pool.
+
 	c, err := client.New(config, client.Options{Scheme: scheme})
 	harness.Must(t, err)
-	// This namespace stands for what is outside the cluster.
+	// Objects in this namespace stand in for resources outside the cluster.
 	harness.Must(t, c.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "cloud"}}))
 	return env
 }

@@ -6,7 +6,6 @@ package fault
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,13 +13,14 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// changingStatus changes the status once in each reconcile, and ignores that write.
+// changingStatus returns the Setup of a controller that calls change once per reconcile. Its own
+// status writes trigger no further reconcile.
 func changingStatus(change func(*AppStatus)) func(ctrl.Manager) error {
 	return func(mgr ctrl.Manager) error {
-		r := reconcile.AsReconciler(mgr.GetClient(), statusChanger{mgr, change})
+		r := reconcile.AsReconciler(mgr.GetClient(), statusChanger{mgr: mgr, change: change})
 		return ctrl.NewControllerManagedBy(mgr).For(&App{}, builder.IgnoreOwnStatus).Complete(r)
 	}
 }
@@ -30,39 +30,58 @@ type statusChanger struct {
 	change func(*AppStatus)
 }
 
-func (s statusChanger) Reconcile(ctx context.Context, app *App) (reconcile.Result, error) {
-	s.change(&app.Status)
-	return reconcile.Result{}, keep.SaveStatus(ctx, s.mgr.GetClient(), app)
+func (c statusChanger) Reconcile(ctx context.Context, app *App) (reconcile.Result, error) {
+	c.change(&app.Status)
+	return reconcile.Result{}, keep.SaveStatus(ctx, c.mgr.GetClient(), app)
 }
 
+// If extra reconciles advance a status, the controller had stopped halfway through its work. The
+// report has a hint that names the field, and prefers the phase if several fields change.
 func TestHintAboutStatusThatMovesOn(t *testing.T) {
 	t.Parallel()
 	next := map[string]string{"": "Pending", "Pending": "Running", "Running": "Done", "Done": "Done"}
-	phases := func(s *AppStatus) { s.Phase, s.Child = next[s.Phase], s.Phase }
-	for name, c := range map[string]struct {
-		change func(*AppStatus)
-		more   []Step
-		ignore []string
-		field  string
+	advancePhase := func(status *AppStatus) {
+		status.Child = status.Phase // a second changing field, which sorts first
+		status.Phase = next[status.Phase]
+	}
+	advanceColor := func(status *AppStatus) { status.Color = next[status.Color] }
+	writeTime := func(status *AppStatus) {
+		status.Phase, status.Message = "Done", time.Now().Format(time.RFC3339Nano)
+	}
+	// Try only a 429 and the repeated reconciles. A restart would advance the phase too, which
+	// would be a finding.
+	skippedFaults := slices.DeleteFunc(slices.Concat(writeFaults, stepFaults), func(fault string) bool {
+		return fault == tooMany || fault == repeated
+	})
+
+	tests := map[string]struct {
+		change     func(*AppStatus)
+		laterSteps []Step
+		ignore     []string
+		wantField  string // empty if there must be no hint
 	}{
-		"phase":           {change: phases, field: ".status.phase"},
-		"in a first step": {change: phases, more: []Step{remove("one")}, field: ".status.phase"},
-		"another field":   {change: func(s *AppStatus) { s.Color = next[s.Color] }, field: ".status.color"},
-		"ignored":         {change: phases, ignore: []string{".status"}},
-		"time":            {change: func(s *AppStatus) { s.Phase, s.Message = "Done", time.Now().Format(time.RFC3339Nano) }},
-	} {
+		"phase":           {change: advancePhase, wantField: ".status.phase"},
+		"in a first step": {change: advancePhase, laterSteps: []Step{remove("one")}, wantField: ".status.phase"},
+		"another field":   {change: advanceColor, wantField: ".status.color"},
+		"ignored":         {change: advancePhase, ignore: []string{".status"}},
+		"time":            {change: writeTime},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := scenarioOf(changingStatus(c.change), c.more...)
-			s.Plans, s.Ignore = 1, c.ignore
-			// A restart would move the phase on too, and that is a finding.
-			others := slices.DeleteFunc(slices.Concat(writeFaults, stepFaults), func(f string) bool { return f == tooMany || f == repeated })
-			r, err := explore(t.Context(), server(t), s, options{say: silent, skip: others})
-			harness.Must(t, err)
-			want := "an extra reconcile changed apps.example.com default/one: " + c.field + ";"
-			isRight := c.field == "" && len(r.hints) == 0 || len(r.hints) == 1 && strings.HasPrefix(r.hints[0], want)
-			if !isRight || len(r.findings) > 0 || r.plans != 2 {
-				t.Error(r.summary())
+			scenario := newAppScenario(changingStatus(tc.change), tc.laterSteps...)
+			scenario.Ignore = tc.ignore
+			scenario.Plans = 1 // The repeated reconciles are tried in addition.
+
+			result := mustExplore(t, scenario, options{skip: skippedFaults})
+
+			wantFindings(t, result, 0)
+			expect.Equal(t, "plans tried", result.plans, 2)
+			if tc.wantField == "" {
+				expect.Equal(t, "hints", result.hints, nil)
+			} else {
+				want := "an extra reconcile changed apps.example.com default/one: " + tc.wantField + ";"
+				wantOneHint(t, result.hints, want)
 			}
 		})
 	}

@@ -4,21 +4,28 @@
 package fault
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// The size of a JSON decoder's buffer depends on the version of Go.
+// watchBody passes a watch's events through and records their resourceVersion. That must work
+// wherever a Read splits an event, because a JSON decoder's buffer size depends on the Go version.
 func TestWatchNotesVersionsWithAnyBuffer(t *testing.T) {
 	const event = `{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersion":"1234567890123456789"}}}`
 	for size := 1; size <= len(event); size++ {
-		var none plan
-		body := &watchBody{ReadCloser: io.NopCloser(strings.NewReader(event)), traffic: newTraffic(none)}
-		var got strings.Builder
-		_, err := io.CopyBuffer(&got, body, make([]byte, size))
-		if err != nil || got.String() != event || body.traffic.version != 1234567890123456789 {
-			t.Fatalf("%d bytes at a time: got %s, version %d, %v, want %s", size, &got, body.traffic.version, err, event)
-		}
+		recorded := newTraffic(plan{}) // without a fault
+		body := &watchBody{ReadCloser: io.NopCloser(strings.NewReader(event)), traffic: recorded}
+
+		var forwarded strings.Builder
+		_, err := io.CopyBuffer(&forwarded, body, make([]byte, size))
+
+		name := fmt.Sprintf("reads of %d bytes", size)
+		expect.ErrorIs(t, name, err, nil)
+		expect.Equal(t, name+": event", forwarded.String(), event)
+		expect.Equal(t, name+": resourceVersion", recorded.version, 1234567890123456789)
 	}
 }

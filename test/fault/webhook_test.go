@@ -23,41 +23,68 @@ import (
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-// TestWebhooksAndGarbage has Explore start the server of a migrated operator: it has a webhook, and no garbage collector by default.
+// appWebhook returns a configuration that sends every write of an App to the path /check.
+func appWebhook() *admissionv1.ValidatingWebhookConfiguration {
+	service := &admissionv1.ServiceReference{Namespace: "default", Name: "hook", Path: new("/check")}
+	return &admissionv1.ValidatingWebhookConfiguration{
+		ObjectMeta: metav1.ObjectMeta{Name: "apps"},
+		Webhooks: []admissionv1.ValidatingWebhook{{
+			Name:                    "apps.example.com",
+			AdmissionReviewVersions: []string{"v1"},
+			SideEffects:             new(admissionv1.SideEffectClassNone),
+			ClientConfig:            admissionv1.WebhookClientConfig{Service: service},
+			Rules: []admissionv1.RuleWithOperations{{
+				Operations: []admissionv1.OperationType{admissionv1.OperationAll},
+				Rule: admissionv1.Rule{
+					APIGroups:   []string{appGroup.Group},
+					APIVersions: []string{"v1"},
+					Resources:   []string{"apps", "apps/status"},
+				},
+			}},
+		}},
+	}
+}
+
+// An operator that was migrated from controller-runtime has the garbage collector off in its tests,
+// and often has webhooks. If Explore starts the server, it must turn the collector on, and serve
+// the webhooks again after each simulated crash. Explore itself fails the test otherwise.
 func TestWebhooksAndGarbage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it needs a second server")
 	}
 	envtest.DefaultWithoutControllers = []string{"garbagecollector"}
 	defer func() { envtest.DefaultWithoutControllers = nil }()
-	own := &envtest.Environment{ControlPlaneStartTimeout: harness.StartLimit, CRDs: []*apiextensionsv1.CustomResourceDefinition{appCRD()}}
-	o := &own.WebhookInstallOptions
-	o.ValidatingWebhooks = []*admissionv1.ValidatingWebhookConfiguration{{
-		ObjectMeta: metav1.ObjectMeta{Name: "apps"},
-		Webhooks: []admissionv1.ValidatingWebhook{{
-			Name: "apps.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionv1.SideEffectClassNone),
-			ClientConfig: admissionv1.WebhookClientConfig{Service: &admissionv1.ServiceReference{Namespace: "default", Name: "hook", Path: new("/check")}},
-			Rules: []admissionv1.RuleWithOperations{{
-				Operations: []admissionv1.OperationType{admissionv1.OperationAll},
-				Rule:       admissionv1.Rule{APIGroups: []string{appGroup.Group}, APIVersions: []string{"v1"}, Resources: []string{"apps", "apps/status"}},
-			}},
-		}},
-	}}
-	s := scenarioOf(func(mgr ctrl.Manager) error {
+	env := &envtest.Environment{
+		ControlPlaneStartTimeout: harness.StartLimit,
+		CRDs:                     []*apiextensionsv1.CustomResourceDefinition{appCRD()},
+	}
+	webhooks := &env.WebhookInstallOptions
+	webhooks.ValidatingWebhooks = []*admissionv1.ValidatingWebhookConfiguration{appWebhook()}
+
+	setup := func(mgr ctrl.Manager) error {
 		allow := func(context.Context, admission.Request) admission.Response { return admission.Allowed("") }
 		mgr.GetWebhookServer().Register("/check", &admission.Webhook{Handler: admission.HandlerFunc(allow)})
 		return childThenReady(mgr)
-	}, remove("one"))
-	s.Check = func(ctx context.Context, c client.Client) error {
-		if !apierrors.IsNotFound(c.Get(ctx, client.ObjectKey{Namespace: "default", Name: "one"}, &corev1.ConfigMap{})) {
+	}
+	scenario := newAppScenario(setup, remove("one"))
+	scenario.Check = func(ctx context.Context, c client.Client) error {
+		err := c.Get(ctx, client.ObjectKey{Namespace: "default", Name: "one"}, &corev1.ConfigMap{})
+		if !apierrors.IsNotFound(err) {
 			return errors.New("the child was not collected")
 		}
 		return nil
 	}
-	t.Setenv(planVariable, endsBefore+firstStatus)
-	Explore(t, own, s)
-	s.Options.WebhookServer = webhook.NewServer(webhook.Options{
-		Host: o.LocalServingHost, Port: o.LocalServingPort, CertDir: o.LocalServingCertDir, WebhookMux: http.NewServeMux(),
+	t.Setenv(planVariable, endsBefore+firstStatusUpdate) // Try only this one crash.
+
+	// With the default webhook server.
+	Explore(t, env, scenario)
+
+	// With the user's own server and mux, on which /check must not be registered twice.
+	scenario.Options.WebhookServer = webhook.NewServer(webhook.Options{
+		Host:       webhooks.LocalServingHost,
+		Port:       webhooks.LocalServingPort,
+		CertDir:    webhooks.LocalServingCertDir,
+		WebhookMux: http.NewServeMux(),
 	})
-	Explore(t, own, s)
+	Explore(t, env, scenario)
 }
