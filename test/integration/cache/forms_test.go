@@ -25,25 +25,31 @@ import (
 )
 
 // installTwoVersions installs a kind with the versions v1 and v2 until the test ends.
-func installTwoVersions(t *testing.T, plural, kind string) (crd *apiextensionsv1.CustomResourceDefinition, v1, v2 shape) {
-	crd = definition(plural, kind)
+func installTwoVersions(
+	t *testing.T, plural, kind string,
+) (crd *apiextensionsv1.CustomResourceDefinition, v1, v2 kindForm) {
+	crd = newCRD(plural, kind)
 	second := crd.Spec.Versions[0]
 	second.Name, second.Storage = "v2", false
 	crd.Spec.Versions = append(crd.Spec.Versions, second)
-	install(t, crd.DeepCopy())
+	installCRD(t, crd.DeepCopy())
 	t.Cleanup(func() { must(t, live.Delete(context.Background(), crd)) })
 
-	v1 = shape{widgetKind.GroupVersion().WithKind(kind), apiutil.Unstructured}
-	return crd, v1, shape{v1.kind.GroupKind().WithVersion("v2"), apiutil.Unstructured}
+	v1 = kindForm{widgetKind.GroupVersion().WithKind(kind), apiutil.Unstructured}
+	return crd, v1, kindForm{v1.kind.GroupKind().WithVersion("v2"), apiutil.Unstructured}
 }
 
-// managerIn runs a manager of one namespace until the test ends.
-func managerIn(t *testing.T, cfg *rest.Config, ns string) ctrl.Manager {
-	options := ctrl.Options{Scheme: scheme, Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{ns: {}}}}
-	options.Metrics.BindAddress, options.Controller.SkipNameValidation = "0", new(true)
+// startManagerIn runs a manager of one namespace until the test ends.
+func startManagerIn(t *testing.T, cfg *rest.Config, ns string) ctrl.Manager {
+	options := ctrl.Options{
+		Scheme: scheme,
+		Cache:  cache.Options{DefaultNamespaces: map[string]cache.Config{ns: {}}},
+	}
+	options.Metrics.BindAddress = "0"
+	options.Controller.SkipNameValidation = new(true)
 	mgr, err := ctrl.NewManager(cfg, options)
 	must(t, err)
-	begin(t, mgr)
+	runCluster(t, mgr)
 	return mgr
 }
 
@@ -68,15 +74,15 @@ func (b slowedBody) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// formReader is a reconciler that notes the label v of each object, or "" if it finds none.
+// formReader is a reconciler that is triggered by one form of a kind, and reads another.
 type formReader struct {
-	watches, reads shape
+	watches, reads kindForm
 	from           client.Reader
-	seen           sync.Map
+	seen           sync.Map // by name, the label "v" that it last read; "" for a missing object
 }
 
 func (r *formReader) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-	obj := r.reads.object("", "")
+	obj := r.reads.empty()
 	err := client.IgnoreNotFound(r.from.Get(ctx, req.NamespacedName, obj))
 	if err == nil {
 		r.seen.Store(req.Name, obj.GetLabels()["v"])
@@ -85,30 +91,34 @@ func (r *formReader) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 }
 
 // startFormReader runs a controller. The watch of the form that it reads is the slower one.
-func startFormReader(t *testing.T, ns string, watches, reads shape) *formReader {
+func startFormReader(t *testing.T, ns string, watches, reads kindForm) *formReader {
+	// Only the informer that starts first gets the slow responses.
 	cfg, readIsCached := rest.CopyConfig(config), new(atomic.Bool)
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return slowUntil{next, readIsCached} })
-	mgr := managerIn(t, cfg, ns)
-	_, err := mgr.GetCache().GetInformer(t.Context(), reads.object("", ""))
+	mgr := startManagerIn(t, cfg, ns)
+	_, err := mgr.GetCache().GetInformer(t.Context(), reads.empty())
 	must(t, err)
 	readIsCached.Store(true)
 
 	r := &formReader{watches: watches, reads: reads, from: mgr.GetCache()}
-	must(t, ctrl.NewControllerManagedBy(mgr).For(watches.object("", "")).Complete(r))
-	eventually(t, timeout, "the controller has not started", func() bool {
+	must(t, ctrl.NewControllerManagedBy(mgr).For(watches.empty()).Complete(r))
+	eventually(t, timeout, "the controller has started", func() bool {
 		_, reconciled := r.seen.Load("first")
 		return reconciled
 	})
 	return r
 }
 
-// Each change is of another object, so that no later event makes up for a lost one.
+// A controller may watch a kind in one form or version and read it in another, whose cache lags
+// behind. It must still see every change.
 func TestChangesAreReconciledInEachPairOfForms(t *testing.T) {
 	_, v1, v2 := installTwoVersions(t, "sprockets", "Sprocket")
-	for name, forms := range map[string][]shape{"forms": shapes(configMapKind), "versions": {v1, v2}} {
+	groups := map[string][]kindForm{"forms": allFormsOf(configMapKind), "versions": {v1, v2}}
+
+	for name, forms := range groups {
 		t.Run(name, func(t *testing.T) {
-			ns, ctx := namespace(t), t.Context()
-			must(t, live.Create(ctx, forms[0].object(ns, "first")))
+			ns, ctx := createNamespace(t), t.Context()
+			must(t, live.Create(ctx, forms[0].object(ns, "first"))) // startFormReader waits for it
 			var readers []*formReader
 			for _, watches := range forms {
 				for _, reads := range forms {
@@ -118,21 +128,28 @@ func TestChangesAreReconciledInEachPairOfForms(t *testing.T) {
 				}
 			}
 
-			changeAll := func(value string, change func(client.Object) error) {
+			// Each change is of another object, so that no later event makes up for a lost one.
+			changeAllAndAwait := func(value string, change func(client.Object) error) {
 				for n := range formChanges {
 					must(t, change(forms[0].object(ns, fmt.Sprint(n), "v", value)))
 				}
-				harness.Eventually(t, fmt.Sprintf("reconciles that read the label %q", value), func() error { return lostChanges(readers, value) })
+				harness.Eventually(t, fmt.Sprintf("reconciles that read the label %q", value), func() error {
+					return lostChanges(readers, value)
+				})
 			}
-			changeAll("created", func(obj client.Object) error { return live.Create(ctx, obj) })
-			changeAll("updated", func(obj client.Object) error { return live.Patch(ctx, obj, client.Merge) })
-			changeAll("", func(obj client.Object) error { return live.Delete(ctx, obj) })
+			changeAllAndAwait("created", func(obj client.Object) error { return live.Create(ctx, obj) })
+			changeAllAndAwait("updated", func(obj client.Object) error {
+				return live.Patch(ctx, obj, client.Merge)
+			})
+			changeAllAndAwait("", func(obj client.Object) error { return live.Delete(ctx, obj) })
 		})
 	}
 }
 
+// formChanges is the number of objects that are changed. Their names are 0, 1, and so on.
 const formChanges = 100
 
+// lostChanges returns an error for each reader that has not read this label value of all objects.
 func lostChanges(readers []*formReader, value string) (err error) {
 	for _, r := range readers {
 		lost := 0
@@ -142,7 +159,8 @@ func lostChanges(readers []*formReader, value string) (err error) {
 			}
 		}
 		if lost > 0 {
-			err = errors.Join(err, fmt.Errorf("watch %s %s, read %s: %d changes are lost", r.watches, r.watches.kind.Version, r.reads, lost))
+			err = errors.Join(err, fmt.Errorf("watch %s %s, read %s: %d changes are lost",
+				r.watches, r.watches.kind.Version, r.reads, lost))
 		}
 	}
 	return err

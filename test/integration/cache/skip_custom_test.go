@@ -4,106 +4,115 @@
 package cache_test
 
 import (
-	"errors"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// untilSkipped repeats a write until the client sends no request for it.
-func (w *skipWriter) untilSkipped(write func() error) {
-	w.t.Helper()
-	eventually(w.t, timeout, "the write is still sent", func() bool {
-		w.cached()
-		before := w.requests.Load()
-		must(w.t, write())
-		return w.requests.Load() == before
+// These tests cover SkipUnchangedWrites for custom resources, where the cached object can hide that
+// a write is needed. In a template, <a|b> offers two values: a is the default, and choices{1} picks
+// b.
+
+// repeatUntilSkipped repeats a write until the client sends no request for it.
+func (f *skipFixture) repeatUntilSkipped(write func() error) {
+	f.t.Helper()
+	eventually(f.t, timeout, "the write is skipped", func() bool {
+		f.awaitCached()
+		before := f.requests.Load()
+		must(f.t, write())
+		return f.requests.Load() == before
 	})
 }
 
-// A Go type can show two values as one: here null and "", elsewhere 60s and 1m0s, or false and nothing.
-func TestApplyIsSentIfTheGoTypeHidesItsChange(t *testing.T) {
-	w := &skipWriter{t: t, typed: true, cluster: start(t, config), namespace: namespace(t),
-		template: `metadata: {name: one}, apiVersion: example.com/v1, kind: Widget, spec: {extra: {a: <null|"">}}`}
-	apply := func() error { return w.apply(w.client, w.object(w.desired), true) }
-	w.restart()
-	w.untilSkipped(apply)
-
-	w.restart()
-	w.desired = choices{1}
-	w.untilSkipped(apply)
-	stored := w.object(w.desired)
-	must(t, live.Get(t.Context(), client.ObjectKeyFromObject(stored), stored))
-	if value, _, _ := unstructured.NestedFieldNoCopy(stored.Object, "spec", "extra", "a"); value != "" {
-		t.Errorf("the server has %v, want an empty string", value)
-	}
-
-	// Once this client has sent it, the apply is also skipped after changes of other fields.
-	must(t, live.Patch(t.Context(), stored, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"size":1}}`))))
-	if w.writeAndJudge(byApply); w.skipped != 1 {
-		t.Error("the apply is sent again after a change of another field")
-	}
+// expectStoredEmptyString checks that spec.extra.a is "" on the server, and not null or missing.
+func (f *skipFixture) expectStoredEmptyString() {
+	f.t.Helper()
+	stored := f.object(f.desired)
+	must(f.t, live.Get(f.t.Context(), client.ObjectKeyFromObject(stored), stored))
+	value, _, _ := unstructured.NestedFieldNoCopy(stored.Object, "spec", "extra", "a")
+	expect.Equal(f.t, "spec.extra.a on the server", value, "")
 }
 
-// What was applied before is no longer in place after another apply, however that one was sent.
+// A Go type can decode two values to the same: here null and "", elsewhere 60s and 1m0s. An apply
+// that changes one into the other must be sent, although the typed cache shows no difference.
+func TestApplyIsSentIfTheGoTypeHidesItsChange(t *testing.T) {
+	f := newSkipFixture(t, apiutil.Typed, widgetHeader+`spec: {extra: {a: <null|"">}}`)
+	f.repeatUntilSkipped(f.applyDesired)
+
+	f.restartClient()
+	f.desired = choices{1}
+	f.repeatUntilSkipped(f.applyDesired)
+
+	f.expectStoredEmptyString()
+
+	// Once this client has sent it, the apply is also skipped after changes of other fields.
+	must(t, live.Patch(t.Context(), f.object(f.desired), mergePatch(`{"spec":{"size":1}}`)))
+	f.writeAndVerifySkip(byApply)
+	expect.Equal(t, "applies skipped after a change of another field", f.skipped, 1)
+}
+
+// The client applies "", then null, then "" again. It must send the last apply, in whichever way it
+// has sent the null.
 func TestApplyIsSentAfterAnotherWithAHiddenChange(t *testing.T) {
-	for name, between := range map[string]func(*skipWriter) error{
-		"with SkipUnchanged(false)": func(w *skipWriter) error { return w.apply(w.client, w.object(choices{1}), false) },
-		"with other options": func(w *skipWriter) error {
-			body, err := w.object(choices{1}).MarshalJSON()
-			must(w.t, err)
-			return w.client.Patch(w.t.Context(), w.object(w.desired), client.RawPatch(types.ApplyPatchType, body), client.ForceOwnership, client.FieldValidation("Strict"))
+	withNull := choices{1}
+	waysToApplyNull := map[string]func(*skipFixture){
+		"with SkipUnchanged(false)": func(f *skipFixture) {
+			must(f.t, f.apply(f.client, f.object(withNull), alwaysSend))
 		},
-		"whose answer is lost": func(w *skipWriter) error {
-			w.loseAnswer.Store(true)
-			if err := w.apply(w.client, w.object(choices{1}), true); !errors.Is(err, errAnswerLost) {
-				w.t.Errorf("the error is %v, want %v", err, errAnswerLost)
-			}
-			return nil
+		"with other options": func(f *skipFixture) {
+			body, err := f.object(withNull).MarshalJSON()
+			must(f.t, err)
+			patch := client.RawPatch(types.ApplyPatchType, body)
+			must(f.t, f.client.Patch(f.t.Context(), f.object(f.desired), patch,
+				client.ForceOwnership, client.FieldValidation("Strict")))
 		},
-	} {
+		"whose answer is lost": func(f *skipFixture) {
+			f.loseResponse.Store(true)
+			err := f.apply(f.client, f.object(withNull), maySkip)
+			expect.ErrorIs(f.t, "Apply", err, errAnswerLost)
+		},
+	}
+	for name, applyNull := range waysToApplyNull {
 		t.Run(name, func(t *testing.T) {
-			w := &skipWriter{t: t, typed: true, cluster: start(t, config), namespace: namespace(t),
-				template: `metadata: {name: one}, apiVersion: example.com/v1, kind: Widget, spec: {extra: {a: <""|null>}}`}
-			apply := func() error { return w.apply(w.client, w.object(w.desired), true) }
-			w.restart()
-			w.untilSkipped(apply)
-			must(t, between(w))
-			w.untilSkipped(apply)
-			stored := w.object(w.desired)
-			must(t, live.Get(t.Context(), client.ObjectKeyFromObject(stored), stored))
-			if value, _, _ := unstructured.NestedFieldNoCopy(stored.Object, "spec", "extra", "a"); value != "" {
-				t.Errorf("the server has %v, want an empty string", value)
-			}
+			f := newSkipFixture(t, apiutil.Typed, widgetHeader+`spec: {extra: {a: <""|null>}}`)
+			f.repeatUntilSkipped(f.applyDesired)
+
+			applyNull(f)
+			f.repeatUntilSkipped(f.applyDesired)
+
+			f.expectStoredEmptyString()
 		})
 	}
 }
 
-// An operator may be upgraded before its CustomResourceDefinition. The server drops the new fields only until then.
+// An operator may be upgraded before its CustomResourceDefinition. The server drops the new fields
+// only until then, so a write of such a field must never be skipped.
 func TestWriteOfAnUnknownFieldIsSentAgain(t *testing.T) {
-	w := &skipWriter{t: t, cluster: start(t, config), namespace: namespace(t),
-		template: `metadata: {name: one}, apiVersion: example.com/v1, kind: Widget, spec: {size: 1}`}
-	w.restart()
+	f := newSkipFixture(t, apiutil.Unstructured, widgetHeader+`spec: {size: 1}`)
 	patch := func(text string, opts ...client.PatchOption) error {
-		return w.client.Patch(t.Context(), w.object(w.desired), ownPatch(text), opts...)
+		return f.client.Patch(t.Context(), f.object(f.desired), skippablePatch(text), opts...)
 	}
-	w.untilSkipped(func() error { return patch(`{"spec":{"size":1}}`) })
+	f.repeatUntilSkipped(func() error { return patch(`{"spec":{"size":1}}`) })
+
+	// The schema has no field spec.fresh.
 	for _, validation := range []client.FieldValidation{"", "Warn", "Ignore"} {
-		before := w.requests.Load()
+		before := f.requests.Load()
 		for range 3 {
 			must(t, patch(`{"spec":{"fresh":"yes"}}`, validation))
 		}
-		if sent := w.requests.Load() - before; sent != 3 {
+		if sent := f.requests.Load() - before; sent != 3 {
 			t.Errorf("with the field validation %q, %d of 3 patches were sent", validation, sent)
 		}
 	}
 }
 
-// ownPatch is a merge patch that can be skipped, unlike a RawPatch.
-type ownPatch string
+// skippablePatch is a merge patch that can be skipped, unlike a RawPatch.
+type skippablePatch string
 
-func (ownPatch) Type() types.PatchType                { return types.MergePatchType }
-func (p ownPatch) Data(client.Object) ([]byte, error) { return []byte(p), nil }
+func (skippablePatch) Type() types.PatchType                { return types.MergePatchType }
+func (p skippablePatch) Data(client.Object) ([]byte, error) { return []byte(p), nil }

@@ -16,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/cluster"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // These tests check what docs/cache.md and Options.DefaultTransform say about writing an object
@@ -39,13 +40,13 @@ func hide(obj any) (any, error) {
 	return obj, nil
 }
 
-// transformed creates obj, and returns a cluster whose cache has the transform hide.
-func transformed(t *testing.T, obj client.Object) cluster.Cluster {
+// createAndCacheTransformed creates obj, and returns a cluster whose cache has the transform hide.
+func createAndCacheTransformed(t *testing.T, obj client.Object) cluster.Cluster {
 	t.Helper()
-	obj.SetNamespace(namespace(t))
+	obj.SetNamespace(createNamespace(t))
 	obj.SetName("large")
 	must(t, live.Create(t.Context(), obj))
-	return start(t, config, func(o *cluster.Options) { o.Cache.DefaultTransform = hide })
+	return startCluster(t, config, func(o *cluster.Options) { o.Cache.DefaultTransform = hide })
 }
 
 // A changeWriter calls change, which changes obj, and then writes obj.
@@ -66,7 +67,10 @@ func byCreateOrPatch(ctx context.Context, c client.Client, obj client.Object, ch
 	return err
 }
 
-func byDiff(from func(client.Object, ...client.MergeFromOption) client.Patch, opts ...client.MergeFromOption) changeWriter {
+// byDiff returns a writer that sends the change as a patch, which from computes.
+func byDiff(
+	from func(client.Object, ...client.MergeFromOption) client.Patch, opts ...client.MergeFromOption,
+) changeWriter {
 	return func(ctx context.Context, c client.Client, obj client.Object, change func()) error {
 		before := obj.DeepCopyObject().(client.Object)
 		change()
@@ -82,22 +86,28 @@ var (
 
 // A transformCase is a write, and what the server has afterwards.
 type transformCase[T client.Object] struct {
-	name          string
-	change        func(T)
-	write         changeWriter
-	fromCache     string // if the object was read from the cache
-	fromAPIReader string // if it was read from the server
+	name           string
+	change         func(T)
+	write          changeWriter
+	wantFromCache  string // if the object was read from the cache
+	wantFromServer string // if it was read from the server
 }
 
 // checkWrites tries each case on a copy of original, with each reader.
-func checkWrites[T client.Object](t *testing.T, original T, empty runtime.Object, describe func(T) string, cases []transformCase[T]) {
+func checkWrites[T client.Object](
+	t *testing.T, original T, empty runtime.Object, describe func(T) string, cases []transformCase[T],
+) {
 	for _, c := range cases {
-		for reader, want := range map[string]string{"cache": c.fromCache, "API reader": c.fromAPIReader} {
+		for reader, want := range map[string]string{"cache": c.wantFromCache, "API reader": c.wantFromServer} {
 			t.Run(c.name+"/"+reader, func(t *testing.T) {
-				created, obj, stored := original.DeepCopyObject().(T), empty.DeepCopyObject().(T), empty.DeepCopyObject().(T)
-				cl, ctx := transformed(t, created), t.Context()
+				created := original.DeepCopyObject().(T)
+				obj, stored := empty.DeepCopyObject().(T), empty.DeepCopyObject().(T)
+				cl, ctx := createAndCacheTransformed(t, created), t.Context()
 				key := client.ObjectKeyFromObject(created)
-				from := map[string]client.Reader{"cache": cl.GetClient(), "API reader": cl.GetAPIReader()}[reader]
+				from := cl.GetAPIReader()
+				if reader == "cache" {
+					from = cl.GetClient()
+				}
 				must(t, from.Get(ctx, key, obj))
 
 				must(t, c.write(ctx, cl.GetClient(), obj, func() { c.change(obj) }))
@@ -111,13 +121,15 @@ func checkWrites[T client.Object](t *testing.T, original T, empty runtime.Object
 	}
 }
 
+// An Update of a cached object erases what the transform has hidden. A patch keeps it, unless it
+// removes the last visible key of a map, and thus the whole map.
 func TestWritesOfMapsThatATransformHasChanged(t *testing.T) {
 	original := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"hidden": "1", "shown": "1"}},
 		Data:       map[string]string{"large": "1"},
 	}
 	describe := func(cm *corev1.ConfigMap) string { return fmt.Sprint(cm.Labels, cm.Annotations, cm.Data) }
-	label := func(cm *corev1.ConfigMap) { metav1.SetMetaDataLabel(&cm.ObjectMeta, "seen", "yes") }
+	addLabel := func(cm *corev1.ConfigMap) { metav1.SetMetaDataLabel(&cm.ObjectMeta, "seen", "yes") }
 	removeShown := func(cm *corev1.ConfigMap) { delete(cm.Annotations, "shown") }
 	addKeys := func(cm *corev1.ConfigMap) {
 		cm.Annotations["new"] = "1"
@@ -126,6 +138,8 @@ func TestWritesOfMapsThatATransformHasChanged(t *testing.T) {
 		}
 		cm.Data["new"] = "1"
 	}
+
+	// The labels, annotations and data on the server.
 	const (
 		labelled  = "map[seen:yes] map[hidden:1 shown:1] map[large:1]"
 		erased    = "map[seen:yes] map[shown:1] map[]"
@@ -134,17 +148,67 @@ func TestWritesOfMapsThatATransformHasChanged(t *testing.T) {
 		mapIsGone = "map[] map[] map[large:1]"
 	)
 	checkWrites(t, original, &corev1.ConfigMap{}, describe, []transformCase[*corev1.ConfigMap]{
-		{"a label by Update", label, byWholeUpdate, erased, labelled},
-		{"a label by CreateOrUpdate, which reads from the cache itself", label, byCreateOrUpdate, erased, erased},
-		{"a label by MergeFrom", label, byMerge, labelled, labelled},
-		{"a label by CreateOrPatch", label, byCreateOrPatch, labelled, labelled},
-		{"new keys by MergeFrom", addKeys, byMerge, added, added},
-		{"the last shown key by MergeFrom", removeShown, byMerge, mapIsGone, removed},
-		{"the last shown key with a lock", removeShown, byLockedMerge, mapIsGone, removed},
-		{"the last shown key by StrategicMergeFrom", removeShown, byStrategic, mapIsGone, removed},
+		{
+			name:           "a label by Update",
+			change:         addLabel,
+			write:          byWholeUpdate,
+			wantFromCache:  erased,
+			wantFromServer: labelled,
+		},
+		{
+			name:           "a label by CreateOrUpdate, which reads from the cache itself",
+			change:         addLabel,
+			write:          byCreateOrUpdate,
+			wantFromCache:  erased,
+			wantFromServer: erased,
+		},
+		{
+			name:           "a label by MergeFrom",
+			change:         addLabel,
+			write:          byMerge,
+			wantFromCache:  labelled,
+			wantFromServer: labelled,
+		},
+		{
+			name:           "a label by CreateOrPatch",
+			change:         addLabel,
+			write:          byCreateOrPatch,
+			wantFromCache:  labelled,
+			wantFromServer: labelled,
+		},
+		{
+			name:           "new keys by MergeFrom",
+			change:         addKeys,
+			write:          byMerge,
+			wantFromCache:  added,
+			wantFromServer: added,
+		},
+		{
+			name:           "the last shown key by MergeFrom",
+			change:         removeShown,
+			write:          byMerge,
+			wantFromCache:  mapIsGone,
+			wantFromServer: removed,
+		},
+		{
+			name:           "the last shown key with a lock",
+			change:         removeShown,
+			write:          byLockedMerge,
+			wantFromCache:  mapIsGone,
+			wantFromServer: removed,
+		},
+		{
+			name:           "the last shown key by StrategicMergeFrom",
+			change:         removeShown,
+			write:          byStrategic,
+			wantFromCache:  mapIsGone,
+			wantFromServer: removed,
+		},
 	})
 }
 
+// A merge patch replaces a changed list as a whole, and erases what the transform has hidden in it.
+// A strategic merge patch does that only to lists without merge keys.
 func TestWritesOfListsThatATransformHasChanged(t *testing.T) {
 	original := &corev1.PodTemplate{}
 	original.Template.Spec.Containers = []corev1.Container{
@@ -154,28 +218,60 @@ func TestWritesOfListsThatATransformHasChanged(t *testing.T) {
 		main := p.Template.Spec.Containers[0]
 		return fmt.Sprintf("%s %v env=%d", main.Image, main.Args, len(main.Env))
 	}
-	label := func(p *corev1.PodTemplate) { metav1.SetMetaDataLabel(&p.ObjectMeta, "seen", "yes") }
-	image := func(p *corev1.PodTemplate) { p.Template.Spec.Containers[0].Image = "new" }
+	addLabel := func(p *corev1.PodTemplate) { metav1.SetMetaDataLabel(&p.ObjectMeta, "seen", "yes") }
+	changeImage := func(p *corev1.PodTemplate) { p.Template.Spec.Containers[0].Image = "new" }
 	arg := func(p *corev1.PodTemplate) {
 		p.Template.Spec.Containers[0].Args = append(p.Template.Spec.Containers[0].Args, "new")
 	}
+
+	// The container's image, arguments and number of variables on the server.
 	const (
 		unchanged = "old [hidden shown] env=1"
 		newImage  = "new [hidden shown] env=1"
 		erased    = "new [shown] env=0"
 	)
 	checkWrites(t, original, &corev1.PodTemplate{}, describe, []transformCase[*corev1.PodTemplate]{
-		{"a label by MergeFrom", label, byMerge, unchanged, unchanged},
-		{"an item by MergeFrom", image, byMerge, erased, newImage},
-		{"an item with a lock", image, byLockedMerge, erased, newImage},
-		{"an item by StrategicMergeFrom", image, byStrategic, newImage, newImage},
-		{"a list without keys by StrategicMergeFrom", arg, byStrategic, "old [shown new] env=1", "old [hidden shown new] env=1"},
+		{
+			name:           "a label by MergeFrom",
+			change:         addLabel,
+			write:          byMerge,
+			wantFromCache:  unchanged,
+			wantFromServer: unchanged,
+		},
+		{
+			name:           "an item by MergeFrom",
+			change:         changeImage,
+			write:          byMerge,
+			wantFromCache:  erased,
+			wantFromServer: newImage,
+		},
+		{
+			name:           "an item with a lock",
+			change:         changeImage,
+			write:          byLockedMerge,
+			wantFromCache:  erased,
+			wantFromServer: newImage,
+		},
+		{
+			name:           "an item by StrategicMergeFrom",
+			change:         changeImage,
+			write:          byStrategic,
+			wantFromCache:  newImage,
+			wantFromServer: newImage,
+		},
+		{
+			name:           "a list without keys by StrategicMergeFrom",
+			change:         arg,
+			write:          byStrategic,
+			wantFromCache:  "old [shown new] env=1",
+			wantFromServer: "old [hidden shown new] env=1",
+		},
 	})
 }
 
 func TestStatusUpdateErasesWhatATransformHasRemoved(t *testing.T) {
 	widget := &Widget{}
-	c, ctx := transformed(t, widget).GetClient(), t.Context()
+	c, ctx := createAndCacheTransformed(t, widget).GetClient(), t.Context()
 	key := client.ObjectKeyFromObject(widget)
 	widget.Status.Phase = "Running"
 	must(t, c.Status().Update(ctx, widget))
@@ -190,9 +286,10 @@ func TestStatusUpdateErasesWhatATransformHasRemoved(t *testing.T) {
 	}
 }
 
+// The patch that docs/cache.md recommends keeps the data that the cache does not have.
 func TestGuidePatchAfterATransform(t *testing.T) {
 	created := &corev1.ConfigMap{Data: map[string]string{"large": "1"}}
-	c, ctx := transformed(t, created).GetClient(), t.Context()
+	c, ctx := createAndCacheTransformed(t, created).GetClient(), t.Context()
 	key, cm := client.ObjectKeyFromObject(created), &corev1.ConfigMap{}
 	must(t, c.Get(ctx, key, cm))
 
@@ -202,8 +299,7 @@ func TestGuidePatchAfterATransform(t *testing.T) {
 
 	var stored corev1.ConfigMap
 	must(t, err, live.Get(ctx, key, &stored))
-	const want = "map[] map[seen:yes] map[large:1]"
-	if got := fmt.Sprint(before.Data, stored.Labels, stored.Data); got != want {
-		t.Errorf("the cached data, the stored labels and the stored data are %s, want %s", got, want)
-	}
+	expect.Equal(t, "number of cached keys", len(before.Data), 0)
+	expect.Equal(t, "stored labels", stored.Labels, map[string]string{"seen": "yes"})
+	expect.Equal(t, "stored data", stored.Data, map[string]string{"large": "1"})
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/cluster"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // lateNamespaces is a transport whose watches of namespaces bring no more events once held is set.
@@ -34,6 +35,7 @@ func (l lateNamespaces) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
+// heldEvents is the body of a watch. Once held is set, it blocks until the request ends.
 type heldEvents struct {
 	io.ReadCloser
 	ctx  context.Context
@@ -49,32 +51,36 @@ func (h heldEvents) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// With a NamespaceSelector, the cache learns of a new namespace from a watch. A client that has
+// just created a matching namespace must read its own writes there, even before that event arrives.
 func TestOwnNamespaceIsReadBeforeItsEvent(t *testing.T) {
 	t.Parallel()
-	selected, ctx := map[string]string{"selected-by": namespace(t)}, t.Context()
+	selected, ctx := map[string]string{"selected-by": createNamespace(t)}, t.Context()
 	var held atomic.Bool
-	late := rest.CopyConfig(config)
-	late.Wrap(func(next http.RoundTripper) http.RoundTripper { return lateNamespaces{next, &held} })
-	c := start(t, late, func(o *cluster.Options) { o.Cache.NamespaceSelector = labels.SelectorFromSet(selected) }).GetClient()
-	count := func(opts ...client.ListOption) int {
+	cfg := rest.CopyConfig(config)
+	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return lateNamespaces{next, &held} })
+	c := startCluster(t, cfg, func(o *cluster.Options) {
+		o.Cache.NamespaceSelector = labels.SelectorFromSet(selected)
+	}).GetClient()
+	countConfigMaps := func(opts ...client.ListOption) int {
 		var list corev1.ConfigMapList
 		must(t, c.List(ctx, &list, opts...))
 		return len(list.Items)
 	}
-	count()
+	countConfigMaps() // starts the informers
 	held.Store(true)
 
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "t-", Labels: selected}}
 	must(t, c.Create(ctx, ns))
-	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "m"}}
-	must(t, c.Create(ctx, m))
-	must(t, c.Get(ctx, client.ObjectKeyFromObject(m), m))
-	all, inside, cached := count(), count(client.InNamespace(ns.Name)), count(client.DisableReadYourWritesConsistency)
-	if all != 1 || inside != 1 || cached != 0 {
-		t.Errorf("%d objects in all namespaces, %d in the new one and %d in the cache, want 1, 1 and 0", all, inside, cached)
-	}
-	must(t, c.Delete(ctx, m))
-	if left := count(); left != 0 {
-		t.Errorf("%d objects are left after the deletion", left)
-	}
+	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "m"}}
+	must(t, c.Create(ctx, cm))
+
+	must(t, c.Get(ctx, client.ObjectKeyFromObject(cm), cm))
+	expect.Equal(t, "ConfigMaps in all namespaces", countConfigMaps(), 1)
+	expect.Equal(t, "ConfigMaps in the new namespace", countConfigMaps(client.InNamespace(ns.Name)), 1)
+	expect.Equal(t, "ConfigMaps in the cache itself",
+		countConfigMaps(client.DisableReadYourWritesConsistency), 0)
+
+	must(t, c.Delete(ctx, cm))
+	expect.Equal(t, "ConfigMaps after the deletion", countConfigMaps(), 0)
 }
