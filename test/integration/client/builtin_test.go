@@ -17,19 +17,23 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestBuiltInObjectsHaveManagedFields checks objects that every cluster has from the start. The embedded server writes these into
-// its storage itself. Without a first entry in managedFields, a server records no later update.
+// TestBuiltInObjectsHaveManagedFields checks objects that every cluster has from the start. The
+// embedded server writes these into its storage itself. Without a first entry in managedFields, a
+// server records no later update.
 func TestBuiltInObjectsHaveManagedFields(t *testing.T) {
 	t.Parallel()
 	c, err := client.New(config, client.Options{})
 	harness.Must(t, err)
-	label := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"tried":"yes"}}}`))
+	addLabel := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"tried":"yes"}}}`))
+
 	for _, obj := range []client.Object{
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default"}},
 		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "cluster-admin"}},
 		&schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "system-node-critical"}},
 	} {
-		harness.Must(t, c.Patch(t.Context(), obj, label, client.FieldOwner("tester"), client.DryRunAll))
+		// A dry run, because other tests share these objects.
+		harness.Must(t, c.Patch(t.Context(), obj, addLabel, client.FieldOwner("tester"), client.DryRunAll))
+
 		var managers []string
 		for _, entry := range obj.GetManagedFields() {
 			managers = append(managers, entry.Manager)

@@ -28,24 +28,30 @@ func logsOf(ctx context.Context, mgr cluster.Cluster, pod *corev1.Pod, container
 		Param("container", container).Param("tailLines", "100").DoRaw(ctx)
 }
 
-// TestLogsOfAPod lets the API server judge the request. The pod has no node, so its log is empty.
+// The API server must accept the request of logsOf. The pod has no node, so its log is empty, and
+// only the errors show that the names of the pod and the container arrive.
 func TestLogsOfAPod(t *testing.T) {
 	t.Parallel()
 	mgr, err := cluster.New(config)
 	harness.Must(t, err)
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "with-logs"},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app"}, {Name: "sidecar", Image: "proxy"}}},
+		Spec: corev1.PodSpec{
+			Containers: []corev1.Container{{Name: "app", Image: "app"}, {Name: "sidecar", Image: "proxy"}},
+		},
 	}
+
 	_, err = logsOf(t.Context(), mgr, pod, "app")
 	if !apierrors.IsNotFound(err) {
 		t.Errorf("for a missing pod: got %v, want NotFound", err)
 	}
+
 	harness.Must(t, mgr.GetClient().Create(t.Context(), pod))
 	logs, err := logsOf(t.Context(), mgr, pod, "app")
 	if err != nil || len(logs) > 0 {
 		t.Errorf("got %q and %v, want an empty log", logs, err)
 	}
+
 	_, err = logsOf(t.Context(), mgr, pod, "other")
 	if !apierrors.IsBadRequest(err) {
 		t.Errorf("for a missing container: got %v, want BadRequest", err)

@@ -5,6 +5,7 @@ package client_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -18,7 +19,8 @@ import (
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 )
 
-// These tests check the losses of which docs/patching.md warns, and their remedies.
+// docs/patching.md warns that some patches erase what another client has written since the read.
+// These tests check each such case, and its remedy.
 
 // annotate sets an annotation of the ConfigMap, and no other field.
 func (f guideFixture) annotate(key string) {
@@ -27,10 +29,16 @@ func (f guideFixture) annotate(key string) {
 	f.must(f.c.Patch(f.Context(), f.stored(), client.RawPatch(types.MergePatchType, patch)))
 }
 
-func (f guideFixture) wantAnnotations(want string) {
+// wantAnnotations checks that the ConfigMap has exactly these of the annotations that annotate
+// sets.
+func (f guideFixture) wantAnnotations(keys ...string) {
 	f.Helper()
-	if got := fmt.Sprint(f.stored().Annotations); got != want {
-		f.Errorf("the annotations are %s, want %s", got, want)
+	want := map[string]string{}
+	for _, key := range keys {
+		want[key] = "1"
+	}
+	if got := f.stored().Annotations; !maps.Equal(got, want) {
+		f.Errorf("the annotations are %v, want %v", got, want)
 	}
 }
 
@@ -40,26 +48,29 @@ func lockedFrom(before client.Object) client.Patch {
 	return client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
 }
 
+// namingTheKey returns the guide's patch that removes one annotation, and never the whole map.
 func namingTheKey(client.Object) client.Patch {
 	patch := client.RawPatch(types.MergePatchType,
 		[]byte(`{"metadata":{"annotations":{"example.com/mine":null}}}`))
 	return patch
 }
 
+// A computed patch that removes the last key of a map removes the whole map, including a key that
+// somebody has just added. A lock or a patch that names the key prevents that.
 func TestGuideRemoveAKeyWhileSomebodyAddsAnother(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name      string
-		isLast    bool
+		isLast    bool // we remove the only key that we have read
 		patch     func(before client.Object) client.Patch
 		conflicts bool
-		want      string
+		want      []string // the annotations that are left
 	}{
-		{name: "MergeFrom, not the last key", patch: client.MergeFrom, want: "map[old:1 theirs:1]"},
-		{name: "MergeFrom", isLast: true, patch: client.MergeFrom, want: "map[]"},
-		{name: "StrategicMergeFrom", isLast: true, patch: strategicFrom, want: "map[]"},
-		{name: "a lock", isLast: true, patch: lockedFrom, conflicts: true, want: "map[theirs:1]"},
-		{name: "RawPatch", isLast: true, patch: namingTheKey, want: "map[theirs:1]"},
+		{name: "MergeFrom, not the last key", patch: client.MergeFrom, want: []string{"old", "theirs"}},
+		{name: "MergeFrom", isLast: true, patch: client.MergeFrom, want: nil},
+		{name: "StrategicMergeFrom", isLast: true, patch: strategicFrom, want: nil},
+		{name: "a lock", isLast: true, patch: lockedFrom, conflicts: true, want: []string{"theirs"}},
+		{name: "RawPatch", isLast: true, patch: namingTheKey, want: []string{"theirs"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newGuideFixture(t)
@@ -84,11 +95,12 @@ func TestGuideRemoveAKeyWhileSomebodyAddsAnother(t *testing.T) {
 			}
 
 			f.must(err)
-			f.wantAnnotations(c.want)
+			f.wantAnnotations(c.want...)
 		})
 	}
 }
 
+// CreateOrPatch computes its patch in the same way, and has the same risk.
 func TestGuideCreateOrPatchRemovesTheLastKey(t *testing.T) {
 	t.Parallel()
 	f := newGuideFixture(t)
@@ -102,14 +114,16 @@ func TestGuideCreateOrPatchRemovesTheLastKey(t *testing.T) {
 	})
 
 	f.must(err)
-	f.wantAnnotations("map[]")
+	f.wantAnnotations() // theirs is lost
 }
 
+// A nil in an unstructured object becomes null in the patch, which removes the field, even if it
+// did not exist at the time of the read.
 func TestGuideNilRemovesAField(t *testing.T) {
 	t.Parallel()
 	f := newGuideFixture(t)
 	cm := &unstructured.Unstructured{}
-	cm.SetGroupVersionKind(configMaps)
+	cm.SetGroupVersionKind(configMapKind)
 	f.must(f.c.Get(t.Context(), f.key, cm))
 	f.annotate("theirs")
 
@@ -119,7 +133,7 @@ func TestGuideNilRemovesAField(t *testing.T) {
 	f.must(f.c.Patch(t.Context(), cm, client.MergeFrom(before)))
 
 	f.wantData(map[string]string{"b": "1"})
-	f.wantAnnotations("map[]")
+	f.wantAnnotations() // theirs is lost
 }
 
 // A listCase is a change of a container. Somebody adds an item to the same list after the read.
@@ -128,26 +142,47 @@ type listCase struct {
 	start        corev1.Container
 	mine, theirs func(*corev1.Container)
 	hasTheirs    func(*corev1.Container) bool
-	isLost       bool
+	wantLost     bool
 }
 
 func listCases() []listCase {
-	tcp, udp := corev1.ContainerPort{ContainerPort: 53, Protocol: "TCP"}, corev1.ContainerPort{ContainerPort: 53, Protocol: "UDP"}
+	// The merge key of ports is the number, so tcp and udp have the same key.
+	tcp := corev1.ContainerPort{ContainerPort: 53, Protocol: "TCP"}
+	udp := corev1.ContainerPort{ContainerPort: 53, Protocol: "UDP"}
 	web := corev1.ContainerPort{ContainerPort: 80, Protocol: "TCP"}
-	ports := func(name string, isLost bool, mine func(*corev1.Container), start ...corev1.ContainerPort) listCase {
-		return listCase{
-			name: name, isLost: isLost, start: corev1.Container{Ports: start}, mine: mine,
-			theirs:    func(c *corev1.Container) { c.Ports = append(c.Ports, web) },
-			hasTheirs: func(c *corev1.Container) bool { return slices.Contains(c.Ports, web) },
-		}
-	}
-	rename := func(c *corev1.Container) { c.Ports[0].Name = "dns" }
+	renamePort := func(c *corev1.Container) { c.Ports[0].Name = "dns" }
+	addWeb := func(c *corev1.Container) { c.Ports = append(c.Ports, web) }
+	hasWeb := func(c *corev1.Container) bool { return slices.Contains(c.Ports, web) }
+
 	return []listCase{
-		ports("unique keys", false, rename, tcp),
-		ports("a repeated key", true, rename, tcp, udp),
-		ports("the last item", true, func(c *corev1.Container) { c.Ports = nil }, tcp),
 		{
-			name: "no keys", isLost: true, start: corev1.Container{Args: []string{"old"}},
+			name:      "unique keys",
+			wantLost:  false,
+			start:     corev1.Container{Ports: []corev1.ContainerPort{tcp}},
+			mine:      renamePort,
+			theirs:    addWeb,
+			hasTheirs: hasWeb,
+		},
+		{
+			name:      "a repeated key",
+			wantLost:  true,
+			start:     corev1.Container{Ports: []corev1.ContainerPort{tcp, udp}},
+			mine:      renamePort,
+			theirs:    addWeb,
+			hasTheirs: hasWeb,
+		},
+		{
+			name:      "the last item",
+			wantLost:  true,
+			start:     corev1.Container{Ports: []corev1.ContainerPort{tcp}},
+			mine:      func(c *corev1.Container) { c.Ports = nil },
+			theirs:    addWeb,
+			hasTheirs: hasWeb,
+		},
+		{
+			name:      "no keys",
+			wantLost:  true,
+			start:     corev1.Container{Args: []string{"old"}},
 			mine:      func(c *corev1.Container) { c.Args = append(c.Args, "mine") },
 			theirs:    func(c *corev1.Container) { c.Args = append(c.Args, "theirs") },
 			hasTheirs: func(c *corev1.Container) bool { return slices.Contains(c.Args, "theirs") },
@@ -155,6 +190,8 @@ func listCases() []listCase {
 	}
 }
 
+// A strategic merge patch keeps somebody's new item only if the list has unique merge keys and does
+// not become empty. With a lock, it always fails instead.
 func TestGuideStrategicPatchWhileSomebodyAddsAnItem(t *testing.T) {
 	t.Parallel()
 	for _, c := range listCases() {
@@ -164,6 +201,7 @@ func TestGuideStrategicPatchWhileSomebodyAddsAnItem(t *testing.T) {
 			before := &corev1.PodTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: f.key.Namespace, Name: "p"}}
 			before.Template.Spec.Containers = []corev1.Container{c.start}
 			f.must(f.c.Create(ctx, before))
+
 			mine, theirs := before.DeepCopy(), before.DeepCopy()
 			c.theirs(&theirs.Template.Spec.Containers[0])
 			f.must(f.c.Update(ctx, theirs))
@@ -175,8 +213,10 @@ func TestGuideStrategicPatchWhileSomebodyAddsAnItem(t *testing.T) {
 			}
 			f.must(f.c.Patch(ctx, mine, client.StrategicMergeFrom(before)))
 
-			if stored := &mine.Template.Spec.Containers[0]; c.hasTheirs(stored) == c.isLost {
-				t.Errorf("the server has the ports %v and args %v, want their item lost: %t", stored.Ports, stored.Args, c.isLost)
+			stored := &mine.Template.Spec.Containers[0]
+			if lost := !c.hasTheirs(stored); lost != c.wantLost {
+				t.Errorf("the server has the ports %v and args %v, want their item lost: %t",
+					stored.Ports, stored.Args, c.wantLost)
 			}
 		})
 	}

@@ -20,6 +20,7 @@ func markFailed(ctx context.Context, c client.Client, pod *corev1.Pod) error {
 	return c.Status().Patch(ctx, pod, client.MergeFrom(before))
 }
 
+// The guide's patch must reach the status subresource. A plain Patch would ignore the phase.
 func TestGuideStatus(t *testing.T) {
 	t.Parallel()
 	f := newGuideFixture(t)
@@ -28,7 +29,9 @@ func TestGuideStatus(t *testing.T) {
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}},
 	}
 	f.must(f.c.Create(t.Context(), pod))
+
 	f.must(markFailed(t.Context(), f.c, pod))
+
 	var stored corev1.Pod
 	f.must(f.c.Get(t.Context(), client.ObjectKeyFromObject(pod), &stored))
 	if stored.Status.Phase != corev1.PodFailed {

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -21,9 +20,12 @@ import (
 	"k8s.io/client-go/util/csaupgrade"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// These tests check the code and the statements of docs/patching.md.
+// These tests check the code and the statements of docs/patching.md. The first four functions hold
+// the code that it recommends.
 
 func markSeen(ctx context.Context, c client.Client, key client.ObjectKey) error {
 	cm := &corev1.ConfigMap{}
@@ -73,20 +75,20 @@ type guideFixture struct {
 
 func newGuideFixture(t *testing.T) guideFixture {
 	c := newClient(t, client.Options{FieldOwner: "manager"})
-	f := guideFixture{t, c, client.ObjectKey{Namespace: namespace(t, c), Name: "settings"}}
+	f := guideFixture{t, c, client.ObjectKey{Namespace: createNamespace(t, c), Name: "settings"}}
 	f.must(c.Create(t.Context(), &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: f.key.Namespace, Name: f.key.Name}, Data: map[string]string{"a": "1", "b": "1"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: f.key.Namespace, Name: f.key.Name},
+		Data:       map[string]string{"a": "1", "b": "1"},
 	}))
 	return f
 }
 
 func (f guideFixture) must(err error) {
 	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
+	harness.Must(f.T, err)
 }
 
+// stored reads the ConfigMap from the server.
 func (f guideFixture) stored() *corev1.ConfigMap {
 	f.Helper()
 	cm := &corev1.ConfigMap{}
@@ -101,31 +103,38 @@ func (f guideFixture) wantData(want map[string]string) {
 	}
 }
 
+// markSeen sets its label, and can be repeated.
 func TestGuideChangeAField(t *testing.T) {
 	t.Parallel()
 	f := newGuideFixture(t)
 	for range 2 {
 		f.must(markSeen(t.Context(), f.c, f.key))
-		if labels := f.stored().Labels; !maps.Equal(labels, map[string]string{"seen": "yes"}) {
-			t.Errorf("the labels are %v", labels)
-		}
+		expect.Equal(t, "labels", f.stored().Labels, map[string]string{"seen": "yes"})
 	}
 }
 
+// An apply does not remove fields that were written with Create or Update, until moveToApply has
+// transferred their ownership.
 func TestGuideFromUpdateToApply(t *testing.T) {
 	t.Parallel()
 	f, ctx, onlyA := newGuideFixture(t), t.Context(), map[string]string{"a": "1"}
+
+	// The key b stays, although the apply omits it.
 	f.must(applySettings(ctx, f.c, f.key, onlyA))
 	f.wantData(map[string]string{"a": "1", "b": "1"})
-	f.must(f.c.Apply(ctx, corev1ac.ConfigMap(f.key.Name, f.key.Namespace), client.ForceOwnership)) // with the name of the old manager
+
+	// Even an empty apply under the old manager's name removes nothing.
+	f.must(f.c.Apply(ctx, corev1ac.ConfigMap(f.key.Name, f.key.Namespace), client.ForceOwnership))
 	f.wantData(map[string]string{"a": "1", "b": "1"})
 
+	// moveToApply fails if somebody has written since the read.
 	f = newGuideFixture(t)
 	stale := f.stored()
-	f.must(f.c.Patch(ctx, f.stored(), client.RawPatch(types.MergePatchType, []byte(`{"data":{"c":"1"}}`)), client.FieldOwner("other")))
-	if err := moveToApply(ctx, f.c, stale); !apierrors.IsConflict(err) {
-		t.Errorf("with an old version: %v", err)
-	}
+	addC := client.RawPatch(types.MergePatchType, []byte(`{"data":{"c":"1"}}`))
+	must(t, f.c.Patch(ctx, f.stored(), addC, client.FieldOwner("other")))
+	expectReason(t, "with an old version", moveToApply(ctx, f.c, stale), metav1.StatusReasonConflict)
+
+	// After it, the apply removes b, but not the other manager's c. Both can be repeated.
 	for range 2 {
 		f.must(moveToApply(ctx, f.c, f.stored()))
 		f.must(applySettings(ctx, f.c, f.key, onlyA))
@@ -133,38 +142,45 @@ func TestGuideFromUpdateToApply(t *testing.T) {
 	}
 }
 
+// After moveToApply, a field that an apply omits falls back to its default: here, one replica.
 func TestGuideMovedFieldsGetTheirDefaults(t *testing.T) {
 	t.Parallel()
 	f, ctx := newGuideFixture(t), t.Context()
-	d := deployment(f.key.Namespace, "d")
+	d := newDeployment(f.key.Namespace, "d")
 	d.Spec.Replicas = new(int32(3))
 	f.must(f.c.Create(ctx, d))
 	f.must(moveToApply(ctx, f.c, d))
+
 	config, err := appsac.ExtractDeployment(d, "my-operator")
 	f.must(err)
 	config.Spec.Replicas = nil
 	f.must(f.c.Apply(ctx, config, client.FieldOwner("my-operator")))
+
 	if got := *config.Spec.Replicas; got != 1 {
 		t.Errorf("%d replicas, want 1", got)
 	}
 }
 
+// An apply silently takes over an existing object, which is why the guide calls checkOwner first.
 func TestGuideApplyAdopts(t *testing.T) {
 	t.Parallel()
 	f, ctx := newGuideFixture(t), t.Context()
-	applyAs := func(name string) (client.Object, error) {
-		owner := deployment(f.key.Namespace, name)
+
+	// The first owner takes the ConfigMap from nobody, and the second from the first.
+	for _, name := range []string{"first", "second"} {
+		owner := newDeployment(f.key.Namespace, name)
 		f.must(f.c.Create(ctx, owner))
 		if checkOwner(ctx, f.c, f.key, owner) == nil {
-			t.Errorf("the check accepts %s", name)
+			t.Errorf("checkOwner accepts %s before the apply, want an error", name)
 		}
-		ref := metav1ac.OwnerReference().WithAPIVersion("apps/v1").WithKind("Deployment").WithName(name).WithUID(owner.UID).WithController(true)
-		config := corev1ac.ConfigMap(f.key.Name, f.key.Namespace).WithData(map[string]string{"a": name}).WithOwnerReferences(ref)
-		return owner, f.c.Apply(ctx, config, client.FieldOwner("my-operator"), client.ForceOwnership)
-	}
-	for _, name := range []string{"first", "second"} { // from nobody, then from another owner with the same field manager
-		owner, err := applyAs(name)
-		f.must(err)
+
+		ref := metav1ac.OwnerReference().WithAPIVersion("apps/v1").WithKind("Deployment").
+			WithName(name).WithUID(owner.UID).WithController(true)
+		config := corev1ac.ConfigMap(f.key.Name, f.key.Namespace).
+			WithData(map[string]string{"a": name}).
+			WithOwnerReferences(ref)
+		f.must(f.c.Apply(ctx, config, client.FieldOwner("my-operator"), client.ForceOwnership))
+
 		f.must(checkOwner(ctx, f.c, f.key, owner))
 		f.wantData(map[string]string{"a": name, "b": "1"})
 	}

@@ -4,46 +4,60 @@
 package client_test
 
 import (
-	"errors"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// A Go literal has values, such as an int, for which the deep copy of an unstructured object panics.
+// An unstructured object that is written as a Go literal can hold an int or a []string, for which
+// DeepCopy panics. The client must accept such an object as the body of a subresource.
 func TestSubResourceBodyFromALiteral(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{})
-	ns, ctx := namespace(t, c), t.Context()
+	ns, ctx := createNamespace(t, c), t.Context()
 	literal := func(apiVersion, kind string, spec map[string]any) *unstructured.Unstructured {
-		return &unstructured.Unstructured{Object: map[string]any{"apiVersion": apiVersion, "kind": kind, "spec": spec}}
+		return &unstructured.Unstructured{
+			Object: map[string]any{"apiVersion": apiVersion, "kind": kind, "spec": spec},
+		}
 	}
-	d, account := deployment(ns, "d"), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "a"}}
-	if err := errors.Join(c.Create(ctx, d), c.Create(ctx, account)); err != nil {
-		t.Fatal(err)
-	}
+	deployment := newDeployment(ns, "d")
+	must(t, c.Create(ctx, deployment))
+	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "a"}}
+	must(t, c.Create(ctx, account))
 
-	scale := literal("autoscaling/v1", "Scale", map[string]any{"replicas": 3})
-	err := c.SubResource("scale").Update(ctx, d, client.WithSubResourceBody(scale))
-	if err := errors.Join(err, c.Get(ctx, client.ObjectKeyFromObject(d), d)); err != nil || *d.Spec.Replicas != 3 {
-		t.Errorf("Update: got %d replicas and %v, want 3", *d.Spec.Replicas, err)
-	}
+	t.Run("Update", func(t *testing.T) {
+		scale := literal("autoscaling/v1", "Scale", map[string]any{"replicas": 3})
 
-	request := literal("authentication.k8s.io/v1", "TokenRequest", map[string]any{"expirationSeconds": 600, "audiences": []string{"a"}})
-	err = c.SubResource("token").Create(ctx, account, request)
-	if token, _, _ := unstructured.NestedString(request.Object, "status", "token"); err != nil || token == "" {
-		t.Errorf("Create: got a token of %d bytes and %v, want a token", len(token), err)
-	}
+		must(t, c.SubResource("scale").Update(ctx, deployment, client.WithSubResourceBody(scale)))
 
-	rejected := literal("autoscaling/v1", "Scale", map[string]any{"replicas": -1})
-	rejected.SetName("d")
-	err = c.SubResource("scale").Update(ctx, d, client.WithSubResourceBody(rejected))
-	if !apierrors.IsInvalid(err) || rejected.GetNamespace() != "" {
-		t.Errorf("rejected Update: got %v and the body %v, want Invalid and no namespace in the caller's body", err, rejected)
-	}
+		must(t, c.Get(ctx, client.ObjectKeyFromObject(deployment), deployment))
+		expect.Equal(t, "replicas", *deployment.Spec.Replicas, 3)
+	})
+
+	t.Run("Create", func(t *testing.T) {
+		spec := map[string]any{"expirationSeconds": 600, "audiences": []string{"a"}}
+		request := literal("authentication.k8s.io/v1", "TokenRequest", spec)
+
+		must(t, c.SubResource("token").Create(ctx, account, request))
+
+		if token, _, _ := unstructured.NestedString(request.Object, "status", "token"); token == "" {
+			t.Error("the response has no token")
+		}
+	})
+
+	// The client adds the namespace to what it sends, but must not add it to the caller's object.
+	t.Run("rejected Update", func(t *testing.T) {
+		scale := literal("autoscaling/v1", "Scale", map[string]any{"replicas": -1})
+		scale.SetName("d")
+
+		err := c.SubResource("scale").Update(ctx, deployment, client.WithSubResourceBody(scale))
+
+		expectReason(t, "negative replicas", err, metav1.StatusReasonInvalid)
+		expect.Equal(t, "namespace of the caller's body", scale.GetNamespace(), "")
+	})
 }

@@ -1,0 +1,52 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package client_test
+
+import (
+	"fmt"
+	"testing"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// TestKindsComeAndGo checks that a kind can be used as soon as it is installed, that its removal is
+// noticed, and that it can be installed again.
+func TestKindsComeAndGo(t *testing.T) {
+	c := newClient(t, client.Options{})
+	ns, ctx := createNamespace(t, c), t.Context()
+	newGadget := func(name string) *unstructured.Unstructured {
+		gadget := newWidget(ns, name)
+		gadget.SetKind("Gadget")
+		return gadget
+	}
+
+	if err := c.Create(ctx, newGadget("g")); !meta.IsNoMatchError(err) {
+		t.Fatalf("before the installation: got %v, want a NoMatch error", err)
+	}
+
+	for _, round := range []string{"first", "second"} {
+		crd := widgetCRD("gadgets", "Gadget")
+		options := envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{crd}}
+		_, err := envtest.InstallCRDs(config, options)
+		must(t, err)
+		if err := c.Create(ctx, newGadget(round)); err != nil {
+			t.Fatalf("Create after the %s installation: %v", round, err)
+		}
+
+		must(t, envtest.UninstallCRDs(config, options))
+		harness.EventuallyWithin(t, timeout, "the client notices the removal", func() error {
+			err := c.Get(ctx, client.ObjectKey{Namespace: ns, Name: "none"}, newGadget("none"))
+			if !meta.IsNoMatchError(err) {
+				return fmt.Errorf("got %v, want a NoMatch error", err)
+			}
+			return nil
+		})
+	}
+}
