@@ -26,6 +26,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/envtest"
@@ -50,45 +51,53 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// TestSeveralWritersOfOneStatus runs two agents that disagree on whether an object is ready. Each of them compares before it writes.
+// Two node agents that disagree on whether an object is ready overwrite each other's status
+// forever. The loop detector must report that, and name several writers as a cause.
 func TestSeveralWritersOfOneStatus(t *testing.T) {
 	env := &envtest.Environment{}
 	c, err := client.New(harness.Start(t, env), client.Options{})
 	must(t, err)
 	must(t, policyv1.AddToScheme(c.Scheme()))
 	// Any kind with conditions will do.
-	must(t, c.Create(t.Context(), &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}))
-	for name, processes := range map[string][]string{
+	must(t, c.Create(t.Context(), &policyv1.PodDisruptionBudget{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
+	}))
+
+	// Each string is one process, with the names of the nodes whose agents it runs.
+	tests := map[string][]string{
 		"a process for each agent": {"sick", "well"},
-		// A test of an agent runs them like this. The loop detector then takes the writes of both for its own.
+		// A test of an agent runs them like this. The loop detector then takes the writes of both
+		// for its own.
 		"one process for both": {"sick well"},
-	} {
+	}
+	for name, processes := range tests {
 		t.Run(name, func(t *testing.T) {
 			report := firstLoopReport(t, processes, env.KubeConfig)
-			for _, want := range []string{"status.conditions of PodDisruptionBudget default/web", "several processes write this status"} {
-				if !strings.Contains(report, want) {
-					t.Errorf("the report lacks %q: %s", want, report)
-				}
-			}
+
+			expect.Contains(t, "the report", report, "status.conditions of PodDisruptionBudget default/web")
+			expect.Contains(t, "the report", report, "several processes write this status")
 		})
 	}
 }
 
-// firstLoopReport starts a process for each list of nodes, and returns the first log line about a loop.
+// firstLoopReport starts a process for each list of nodes, and returns the first log line about a
+// loop.
 func firstLoopReport(t *testing.T, processes []string, kubeconfig []byte) string {
 	logs, output, err := os.Pipe()
 	must(t, err)
 	t.Cleanup(func() { must(t, logs.Close(), output.Close()) })
+
 	for _, nodes := range processes {
-		cmd := exec.Command(os.Args[0])
+		cmd := exec.Command(os.Args[0]) // see TestMain
 		cmd.Env = append(os.Environ(), nodesVariable+"="+nodes, kubeconfigVariable+"="+string(kubeconfig))
 		cmd.Stdout, cmd.Stderr = output, os.Stderr
-		input, err := cmd.StdinPipe()
+		input, err := cmd.StdinPipe() // closing it stops the process
 		must(t, err)
 		must(t, cmd.Start())
 		t.Cleanup(func() { must(t, input.Close(), cmd.Wait()) })
 	}
-	must(t, logs.SetReadDeadline(time.Now().Add(patience)))
+
+	must(t, logs.SetReadDeadline(time.Now().Add(timeout)))
 	report, err := bufio.NewReader(logs).ReadString('\n')
 	if err != nil {
 		t.Fatalf("no loop was reported: %v", err)
@@ -96,7 +105,8 @@ func firstLoopReport(t *testing.T, processes []string, kubeconfig []byte) string
 	return report
 }
 
-// runAgents runs a manager for each node until the standard input ends, and prints their log lines about loops.
+// runAgents runs a manager for each node until the standard input ends, and prints their log lines
+// about loops.
 func runAgents(nodes []string, kubeconfig []byte) error {
 	config, err := clientcmd.RESTConfigFromKubeConfig(kubeconfig)
 	if err != nil {
@@ -108,16 +118,21 @@ func runAgents(nodes []string, kubeconfig []byte) error {
 	if err != nil {
 		return err
 	}
+
 	log.SetLogger(funcr.New(func(_, line string) {
 		if strings.Contains(line, "in a loop") {
 			fmt.Println(line)
 		}
 	}, funcr.Options{}))
+
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	ended := make(chan error, len(nodes))
 	for _, node := range nodes {
-		mgr, err := manager.New(config, manager.Options{Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}})
+		mgr, err := manager.New(config, manager.Options{
+			Scheme:  scheme,
+			Metrics: metricsserver.Options{BindAddress: "0"},
+		})
 		if err != nil {
 			return err
 		}
@@ -128,6 +143,7 @@ func runAgents(nodes []string, kubeconfig []byte) error {
 		}
 		go func() { ended <- mgr.Start(ctx) }()
 	}
+
 	_, _ = io.Copy(io.Discard, os.Stdin) // an error ends the input too
 	stop()
 	for range nodes {
