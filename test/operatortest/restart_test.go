@@ -24,20 +24,19 @@ func TestRestart(t *testing.T) {
 	}
 	operator := operatortest.Start(t, operatortest.Options{Dir: "../../examples/operator"})
 	site := website("first")
-	harness.Must(t, operator.Create(t.Context(), site))
+	must(t, operator.Create(t.Context(), site))
 	operator.WaitForCondition(t, site, "Ready")
 	key, child := client.ObjectKeyFromObject(site), &appsv1.Deployment{}
-	harness.Must(t, operator.Get(t.Context(), key, child))
+	must(t, operator.Get(t.Context(), key, child))
 
-	// After a restart, the operator repairs what was changed while it was down.
 	operator.Stop(t)
-	harness.Must(t, operator.Delete(t.Context(), child))
+	must(t, operator.Delete(t.Context(), child))
 	operator.Restart(t)
 	operator.Eventually(t, func() error { return operator.Get(t.Context(), key, child) })
 
 	// Restart also works on a running operator, and returns only when the webhooks answer.
 	operator.Restart(t)
-	harness.Must(t, operator.Create(t.Context(), website("second")))
+	must(t, operator.Create(t.Context(), website("second")))
 
 	// Stop may be called twice. Afterwards, requests that need the webhooks fail.
 	operator.Stop(t)
@@ -45,6 +44,9 @@ func TestRestart(t *testing.T) {
 	err := operator.Create(t.Context(), website("third"))
 	expect.Contains(t, "error of Create", fmt.Sprint(err), "failed calling webhook")
 }
+
+// docs/testing.md quotes TestRestart, so it uses the name that a project has for this helper.
+var must = harness.Must
 
 func website(name string) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
