@@ -143,6 +143,8 @@ func TestCatchUpEndsWithANewList(t *testing.T) {
 	})
 }
 
+// After CatchUp, reads show the missed objects of every informer. That includes a List by a label
+// that the server does not know, because the transform adds it.
 func TestCatchUpCoversEveryKindAndNamespace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startWithoutEvents(t, cache.Options{

@@ -35,6 +35,7 @@ func TestOptionalKindGetsItsIndexesWhenItIsInstalled(t *testing.T) {
 			Mapper:                      mapperWith(func() error { return discoveryErr }),
 		})
 		r.server.Put(configMapOnNode("m", "n1"))
+		// The index function node returns the data key "node", here "n1".
 		indexNodeAs := func(field string) error {
 			return r.cache.IndexField(t.Context(), &corev1.ConfigMap{}, field, node)
 		}

@@ -72,7 +72,7 @@ func TestFeedIsTheKindThatAnswersTheRead(t *testing.T) {
 		expect.Equal(t, "feeds, one for each form and one for live reads", len(distinct), 4)
 
 		// A metadata List that needs a typed index is answered by the typed informer.
-		r.addIndex("node", node)
+		r.addIndex("node", node) // by the data key "node"
 		_, metadataList := inForm(apiutil.Metadata)
 		ofIndexedList := r.feed(extension.Read{
 			Kind:   configMapKind,

@@ -182,7 +182,7 @@ func TestJoiningNamespacesAreDividedAmongShards(t *testing.T) {
 	runCases(t, tests, func(t *testing.T, tc testCase) {
 		found, lists := 0, 0
 		for _, lowerHalf := range []bool{true, false} {
-			shard := always(half(tc.shardBy, lowerHalf))
+			shard := always(half(tc.shardBy, lowerHalf)) // half of the hash range, for every kind
 			opts := cache.Options{NamespaceSelector: selector("managed"), Shard: shard}
 			r := start(t, opts, configMap("a", "m"))
 			r.fillCache()

@@ -111,7 +111,8 @@ func TestLiveListsAreLimitedButGetsAreNot(t *testing.T) {
 		expect.Equal(t, "wait of the first Gets", writeAndRead(10, get), eventWait)
 		expect.Equal(t, "wait of Lists within the budget", writeAndRead(listsWithinBudget, list), 0)
 		expect.Equal(t, "wait of Gets beyond the budget", writeAndRead(10, get), 0)
-		// The budget has 4 left. Sending two more requests takes 6 + 5, so 7 are missing.
+		// The budget has 4 left. The first List costs 6, and the second needs 5 before it can send
+		// its request. Refilling the missing 7 takes 70 ms.
 		expect.Equal(t, "wait of Lists beyond the budget", writeAndRead(2, list), 70*time.Millisecond)
 	})
 }

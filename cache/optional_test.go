@@ -23,6 +23,7 @@ import (
 // If the server stops serving the API version of an optional kind, the objects may still exist in
 // another version. So the cache reports them as deleted only if all handlers have declared the kind
 // optional. Any other handler might clean up after objects that are still in use.
+// The recorded event "missed the deletion of x" is a deletion with a DeletedFinalStateUnknown.
 
 // severalRetries is enough time on the fake clock for an informer to notice a change of the server.
 const severalRetries = 3 * time.Minute

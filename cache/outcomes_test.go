@@ -194,6 +194,7 @@ func TestCostOfReadsAfterAWriteWithoutAName(t *testing.T) {
 			outcome: returnedList(terminating, unchanged, `"finalizers":["f"]`),
 			want:    costsOfNoChange,
 		},
+		// A resourceVersion must be a string.
 		"undecodable list": {write: deleteAll, outcome: returnedList(`"resourceVersion":22`), want: unknown},
 		"a Status instead of a list": {
 			write:   deleteAll,

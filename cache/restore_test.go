@@ -105,6 +105,7 @@ func checkRecoveryFromRestore(t *testing.T, restore func(*rig, *servertest.Serve
 	time.Sleep(20 * time.Second)
 	backup.Put(configMap("a", "later")) // arrives only if the watch works again
 
+	// "missed the deletion" stands for a delete event with a DeletedFinalStateUnknown.
 	r.wantEvents(podEvents, "initial lost", "missed the deletion of lost")
 	r.wantNoRequestsDuring(func() { r.wantListed([]string{"a/kept", "a/later"}) })
 	expect.Equal(t, "log entries, one per kind", strings.Count(readLog(), "restored from a backup"), 2)

@@ -254,6 +254,8 @@ func TestMetadataIsNotReadFromTransformedObjects(t *testing.T) {
 
 		expect.Equal(t, "labels", metadata.GetLabels(), map[string]string{"x": "1"})
 		expect.Equal(t, "cached forms", len(r.contents()), 2)
+
+		// KeepsWhole reports whether the cache holds the objects as the server sent them.
 		const asUnstructured = false
 		expect.Equal(t, "KeepsWhole", r.extended().KeepsWhole(configMapKind, asUnstructured, "b"), false)
 	})

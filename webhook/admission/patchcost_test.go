@@ -26,7 +26,7 @@ func defaulterThatSets(content string) *admission.Webhook {
 	return admission.WithDefaulter(nil, defaultWith[*unstructured.Unstructured](replace))
 }
 
-// hardShapes build JSON documents whose size is proportional to n, and whose leaves are all leaf.
+// hardShapes build JSON documents whose size is proportional to n, with leaf as every value.
 // Their paths grow with n too, so a naive diff has quadratic cost.
 var hardShapes = map[string]func(n int, leaf string) string{
 	"deep": nestedJSON,

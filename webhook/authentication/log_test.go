@@ -32,7 +32,7 @@ func recordLog(t *testing.T) *strings.Builder {
 
 // The log shows the result of each TokenReview, but never a valid token, which is a credential.
 func TestOutcomeIsLoggedWithoutTheToken(t *testing.T) {
-	// The handler guard accepts validToken, and calls panic("secret") for panicToken.
+	// guard is a handler that accepts validToken, and calls panic("secret") for panicToken.
 	const validToken, panicToken = "good", "panic"
 	tests := map[string]struct{ token, wantLog string }{
 		"authenticated":     {token: validToken, wantLog: `"requestID"="u" "authenticated"=true`},

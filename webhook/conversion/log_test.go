@@ -30,6 +30,7 @@ func recordLog(t *testing.T) *strings.Builder {
 func TestCauseOfAFailureIsLogged(t *testing.T) {
 	scheme := gadgets()
 	handler := conversion.NewWebhookHandler(scheme, nil)
+	// one builds a Gadget from its API version, a field and that field's value.
 	// Converting a v1 Gadget with seconds=-2 calls panic("secret of a gadget").
 	panickingGadget := one("v1", "seconds", -2)
 	validGadget := one("v1", "seconds", 1)
