@@ -137,7 +137,8 @@ func TestSavedStatusOfAnotherObjectStartsAReconcile(t *testing.T) {
 				seenByBlog.Store(int32(site.Status.Available))
 				return reconcile.Result{}, nil
 			}
-			blog := operator.getBlog(t)
+			blog := siteNamed("blog")
+			expect.ErrorIs(t, "get blog", operator.Get(ctx, client.ObjectKeyFromObject(blog), blog), nil)
 			blog.Status.Available = 1
 			return reconcile.Result{}, keep.SaveStatus(ctx, operator.Client, blog)
 		}, builder.IgnoreOwnStatus)

@@ -26,7 +26,7 @@ func sleepPastCreateWait() { time.Sleep(createWait + time.Second) }
 
 var (
 	errRateLimit = errors.New("429") // proves that the provider has done nothing
-	errBadToken  = errors.New("401") // needs a person
+	errBadToken  = errors.New("401") // lasts until a person fixes the credentials
 )
 
 // providerFixture is a fake DNS provider, and a Site that manages one record there with External.

@@ -55,8 +55,8 @@ func TestSlowCreationIsAwaited(t *testing.T) {
 			p.createErr = createErr
 
 			for attempt := 1; attempt <= 2; attempt++ {
-				// Start late in a second. The stored time is rounded down, but the wait must not
-				// be.
+				// Start late in a second. The stored time is rounded down to whole seconds,
+				// which must not shorten the wait.
 				time.Sleep(1900 * time.Millisecond)
 				p.wantEnsure(firstReason, totalCreations(attempt))
 
@@ -351,6 +351,7 @@ func TestExternalRefusesBadInput(t *testing.T) {
 	}
 }
 
+// Ensure and Delete return the errors of the provider as they are, without wrapping them.
 func TestErrorsOfTheProviderReachTheCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()

@@ -231,6 +231,7 @@ func TestReadyCustomResource(t *testing.T) {
 	})
 }
 
+// Given several objects, Ready reports a failed one, or else the first that is not ready.
 func TestReadyOfSeveral(t *testing.T) {
 	stored := metav1.ObjectMeta{Name: "x", ResourceVersion: "1"}
 	terminating := stored

@@ -123,6 +123,7 @@ func TestFailedRepairLeavesTheChildUnchanged(t *testing.T) {
 	}
 }
 
+// A repair resets the rejected fields in one patch. If it cannot, the child stays unchanged.
 func TestRepairResetsEachRejectedFieldOrNone(t *testing.T) {
 	const variable, probe = containerPath + "env[0].value", containerPath + "readinessProbe.grpc"
 	f := newFixture(t)

@@ -73,6 +73,7 @@ func TestOutcomes(t *testing.T) {
 			c, site := newSite()
 			_, err := statusAfterError(t, c, site, keep.Stalled("Before", "before"))
 			wantReason(t, err, "Before")
+			reload(t, c, site)
 			workResult := reconcile.Result{RequeueAfter: time.Hour, Priority: new(3)}
 			work := workReturning(workResult, tc.workErr)
 			// An error is returned with the priority, but without RequeueAfter.
@@ -153,6 +154,7 @@ func TestMessageThatWaitsGetsAnotherReconcile(t *testing.T) {
 			for i := range 5 { // the fifth message is postponed by a second
 				numberedErr := fmt.Errorf("%d: %w", i, tc.workErr)
 				work := workReturning(reconcile.Result{RequeueAfter: tc.workDelay}, numberedErr)
+				reload(t, c, site)
 				result, err = keep.Status(t.Context(), c, site, work)
 			}
 
@@ -198,6 +200,7 @@ func TestStopIsNotReported(t *testing.T) {
 	expect.Equal(t, "conditions", storedConditions(t, c, site), nil)
 }
 
+// If Status cannot write conditions to an object, its error says what the object lacks.
 func TestUnusableObjects(t *testing.T) {
 	site := siteNamed("blog")
 	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(site).Build()

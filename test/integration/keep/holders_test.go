@@ -54,7 +54,7 @@ func (f *fixture) thingList() client.ObjectList {
 	return unstructuredList(f.ns+".example.com/v1", "ThingList")
 }
 
-// ownersByKind returns a cluster-scoped and a namespaced owner, for a set with Anywhere.
+// ownersByKind provides a cluster-scoped and a namespaced owner, for a set with Anywhere.
 var ownersByKind = map[string]func(*fixture) client.Object{
 	"Namespace": (*fixture).clusterScopedOwner,
 	"Site": func(f *fixture) client.Object {

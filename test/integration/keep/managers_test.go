@@ -26,7 +26,7 @@ import (
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// This file has the helpers that build clients, managers and controllers for a fixture.
+// This file has the helpers that build managers and controllers for a fixture.
 
 // cacheConfigurations are manager options that must make no difference to package keep.
 var cacheConfigurations = map[string]func() ctrl.Options{

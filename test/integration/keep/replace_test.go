@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -122,7 +123,10 @@ func TestNewStatefulSetEnlargesEarlierClaims(t *testing.T) {
 	filteredClient := f.cachedClient(f.withLabelSelector(&appsv1.StatefulSet{}, "shown"))
 	set := childSet(&appsv1.StatefulSetList{})
 	applyLarger := func() error {
-		return set.Apply(t.Context(), filteredClient, f.site, keep.With(f.newStatefulSet("3Gi"), keep.Replace))
+		larger := f.object(statefulSetYAML.with(claimTemplateSize, "3Gi"))
+		var typed appsv1.StatefulSet // an unstructured child would bypass the cache
+		f.must(runtime.DefaultUnstructuredConverter.FromUnstructured(larger.Object, &typed))
+		return set.Apply(t.Context(), filteredClient, f.site, keep.With(&typed, keep.Replace))
 	}
 	f.wantStalled(applyLarger(), "NameTaken", "use another name")
 	f.wantUnchanged(pvc)

@@ -51,8 +51,8 @@ func TestSavedStatusReachesItsReaders(t *testing.T) {
 	for _, address := range []string{"a.example.com", "b.example.com", "c.example.com"} {
 		f.patch(source, fmt.Sprintf(`{"data":{"index.html":%q}}`, address))
 
-		// A write that counted as unimportant would be delayed by a minute, and this would time
-		// out.
+		// If the write were mistaken for one that changes only messages, the reader would be
+		// reconciled a minute later, and this wait would time out.
 		f.waitUntilTrue("the reader has seen "+address, func() bool { return seenByReader.Load() == address })
 	}
 }

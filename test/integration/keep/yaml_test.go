@@ -42,7 +42,8 @@ func (m manifest) named(name string) manifest {
 	return m.set("metadata.name", name)
 }
 
-// set panics on a wrong path, because manifests are also built outside of tests.
+// set is like with, but takes a Go value. It panics on a wrong path, because manifests are also
+// built outside of tests.
 func (m manifest) set(path string, value any) manifest {
 	root := setInTree(parseYAML(string(m)), strings.Split(path, "."), value)
 	data, err := json.Marshal(root) // JSON is valid YAML
