@@ -164,6 +164,8 @@ func TestLoopsOfSeveralOwnWrites(t *testing.T) {
 	})
 }
 
+// Writing a timestamp in each reconcile is not a loop as long as each also edits a different
+// object.
 func TestWorkingThroughNewObjectsIsProgress(t *testing.T) {
 	editNextPod := patch("Pod/{n}", "spec.a", newText)
 	editFirst25Pods := func(s *simulation) {

@@ -151,7 +151,7 @@ func TestFairAgesTheOldestOfAllLowerPriorities(t *testing.T) {
 			time.Sleep(AgeAfter)
 		}
 
-		q.addEach("a", "b", "c", "d", "e", "f", "g")
+		q.AddWithOpts(AddOpts{}, "a", "b", "c", "d", "e", "f", "g")
 
 		expect.Equal(t, "Len", q.Len(), 10)
 		q.expectGets("a", "b", "c", "old1", "d", "e", "f", "old2", "g", "old3")

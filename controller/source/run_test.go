@@ -73,6 +73,7 @@ func TestRunLastsUntilItsHandlerIsRemoved(t *testing.T) {
 	})
 }
 
+// Start passes on the error of the informer or source that it wraps.
 func TestStartReturnsTheError(t *testing.T) {
 	wantErr := errors.New("boom")
 

@@ -103,6 +103,7 @@ func TestLateResponseIsClosed(t *testing.T) {
 	}
 }
 
+// An error before the timeout reaches the caller, and the request's context is cancelled.
 func TestEarlyErrorIsReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		transport := &fakeTransport{err: io.EOF}

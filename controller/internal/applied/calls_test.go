@@ -67,6 +67,7 @@ func reconcileWith(t *testing.T, earlier ...*Call) *Calls {
 	return calls
 }
 
+// Ensure adds a record of calls to a context only if it has none yet.
 func TestOneReconcileHasOneRecord(t *testing.T) {
 	reconcileCtx := Ensure(t.Context())
 	record := From(reconcileCtx)

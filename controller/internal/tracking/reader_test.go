@@ -213,6 +213,7 @@ func TestEachRemovalBetweenReadsIsNoticed(t *testing.T) {
 	})
 }
 
+// Changing a selector after a List does not change which objects are tracked.
 func TestCallerMayReuseItsSelector(t *testing.T) {
 	withTracker(t, Declared{}, func(f *trackerFixture) {
 		callersLabels := labels.Set{"app": "web"}

@@ -24,7 +24,8 @@ const ownerNamespace, otherNamespace, ownerUID = "here", "elsewhere", "ours"
 var owner = NewOwner(
 	&metav1.ObjectMeta{Namespace: ownerNamespace, Name: "blog", UID: ownerUID},
 	schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"},
-	"pages", false,
+	"pages",
+	false, // the caller is not the clean-up of a finalizer
 )
 
 func childIn(namespace string) Child {
@@ -73,6 +74,8 @@ func controllerRef(site string, uid types.UID) []metav1.OwnerReference {
 	return refs
 }
 
+// An object's class follows from its marks, and from whether it is in the owner's namespace. The
+// constants of Class explain each result.
 func TestClassify(t *testing.T) {
 	ourController := controllerRef("blog", ownerUID)
 	ourRef, otherRef := plainRef("blog", ownerUID), plainRef("shop", "other")

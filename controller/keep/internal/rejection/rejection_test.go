@@ -183,6 +183,8 @@ func TestOnlyPartsOfABuiltInSpecAreRepaired(t *testing.T) {
 	}
 }
 
+// Two rejections share an error if both have a cause with the same field and type. List indexes are
+// ignored.
 func TestSharedErrorHasTheSameFieldAndType(t *testing.T) {
 	firstErr := invalidFields("a", "ports[0]")
 	requiredErr := invalidFields("ports[0]")
