@@ -50,6 +50,8 @@ func removeMetadataInformer(t *testing.T, o *outcome) {
 	expectIndependentRemoval(t, o, metadataForm, typedForm)
 }
 
+// expectIndependentRemoval watches ConfigMaps both typed and as metadata, and checks that removing
+// one informer stops only that one.
 func expectIndependentRemoval(t *testing.T, o *outcome, removed, kept form) {
 	ns := namespaceWithThreeConfigMaps(t)
 	c := startCacheIn(t, ns, cache.Options{})

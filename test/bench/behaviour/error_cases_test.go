@@ -47,7 +47,7 @@ func errorCases() []testCase {
 type errorTest struct {
 	name       string
 	call       func(t *testing.T) error
-	want       any    // the whole text, or a containing
+	want       any    // the whole text, or its parts as containing{...}
 	wantPrefix string // the libraries may continue differently
 	wantPart   string // the libraries may add different context
 }

@@ -109,6 +109,7 @@ func (f *verbFixture) expectFullWrite(label string, obj client.Object, err error
 	f.expectCall(label, obj, err, want)
 }
 
+// checkCreate checks that a dry run stores nothing, and that a name can be used only once.
 func checkCreate(f *verbFixture) {
 	obj := f.newObject()
 	f.expectFullWrite("empty, dry run", obj, f.client.Create(f.ctx, obj, client.DryRunAll), storedAbsent)
@@ -120,6 +121,7 @@ func checkCreate(f *verbFixture) {
 	f.expectFullWrite("second call", obj, f.client.Create(f.ctx, obj), failsAlreadyExists)
 }
 
+// checkUpdate checks that an update replaces all but the status, unless its version is outdated.
 func checkUpdate(f *verbFixture) {
 	obj := f.createAndGet()
 	firstVersion := obj.GetResourceVersion()
@@ -175,6 +177,7 @@ func checkComputedPatch(f *verbFixture, patchFrom func(client.Object) client.Pat
 	expectPatch("dry run", func() { f.mergeJSON(obj, labelJSON) }, want.dryRun, client.DryRunAll)
 }
 
+// checkRawPatch checks the patches that the client sends without computing a difference.
 func checkRawPatch(f *verbFixture) {
 	obj := f.newObject()
 	f.expectCall("absent", obj, f.client.Patch(f.ctx, obj, mergePatch(labelJSON)), failsNotFound)
@@ -252,6 +255,7 @@ func (f *verbFixture) applyAsConfiguration(step applyStep) (any, error) {
 	return config, f.client.Apply(f.ctx, config, &step.opts)
 }
 
+// checkStatusUpdate checks that an update of the status does not store the spec.
 func checkStatusUpdate(f *verbFixture) {
 	obj := f.createAndGet()
 	f.expectFullWrite("unchanged", obj, f.client.Status().Update(f.ctx, obj), storedUnchanged)
@@ -264,6 +268,7 @@ func checkStatusUpdate(f *verbFixture) {
 	f.expectFullWrite("second call", obj, f.client.Status().Update(f.ctx, obj), storedUnchanged)
 }
 
+// checkStatusPatch checks that a patch of the status does not store the spec.
 func checkStatusPatch(f *verbFixture) {
 	obj := f.createAndGet()
 	computed := client.MergeFrom(obj.DeepCopyObject().(client.Object))
@@ -297,6 +302,7 @@ func checkDelete(f *verbFixture) {
 	f.expectCall("at once", obj, f.client.Delete(f.ctx, obj), storedAbsent)
 }
 
+// checkDeleteAllOf checks that selectors and dry runs apply, and that no match is not an error.
 func checkDeleteAllOf(f *verbFixture) {
 	obj, inNamespace := f.createAndGet(labelJSON), client.InNamespace(f.ns)
 	itsLabel, otherLabel := client.MatchingLabels{"l": "1"}, client.MatchingLabels{"l": "2"}
