@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -301,10 +302,14 @@ func TestSkippedWriteGivesACopyOfWhatTheServerWouldAnswer(t *testing.T) {
 				skipped := f.isSkipped(func() { noError(t, f.client.Patch(t.Context(), fromCache, Merge)) })
 
 				expect.Equal(t, "skipped", skipped, true)
-				expect.Equal(t, "result of the skipped patch", fromCache, fromServer)
+				if !reflect.DeepEqual(fromCache, fromServer) { // stricter than the fields' Equal methods
+					t.Fatalf("the skipped patch returned %+v, want %+v", fromCache, fromServer)
+				}
 
 				clear(fromCache.GetLabels())
-				expect.Equal(t, "cached object after the caller's change", tc.cached, original)
+				if !reflect.DeepEqual(tc.cached, original) {
+					t.Errorf("the cached object has become %+v, want %+v", tc.cached, original)
+				}
 			})
 		}
 	}

@@ -63,8 +63,8 @@ func returnsWhenCancelled(result func(context.Context) error) RunnableFunc {
 	}
 }
 
-// writeAfterRenewDeadline begins a write when the lease is overdue, unless it has been renewed. The
-// write then waits for a renewal, and fails when the lease is lost.
+// writeAfterRenewDeadline waits until RenewDeadline has passed, and then begins a write. If no
+// renewal has succeeded by then, the write blocks, and fails when the lease is lost.
 func writeAfterRenewDeadline(ctx context.Context) error {
 	time.Sleep(lease.RenewDeadline + time.Second)
 	_, done, err := leaderelection.FromContext(ctx).Begin(ctx)

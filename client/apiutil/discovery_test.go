@@ -305,6 +305,7 @@ func TestStray404KeepsListedVersion(t *testing.T) {
 	})
 }
 
+// Until the mapper has read both roots, it cannot tell that a kind is missing, so a lookup fails.
 func TestFailedFirstLookup(t *testing.T) {
 	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
 		coreRoot := f.responses["/api"]

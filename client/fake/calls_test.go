@@ -37,6 +37,7 @@ var (
 	allMethods   = slices.Concat(readMethods, writeMethods)
 )
 
+// Reads, dry runs, and calls that are canceled or have invalid options leave all objects unchanged.
 func TestCallsThatMustChangeNothing(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()

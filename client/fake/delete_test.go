@@ -113,7 +113,7 @@ func TestWhatRemainsOfADeletedObject(t *testing.T) {
 }
 
 // Removing the last finalizer removes a terminating object, unless it is a running Pod in its grace
-// period.
+// period. An object that had no finalizer to remove stays too.
 func TestWhatHoldsATerminatingObjectWithoutFinalizers(t *testing.T) {
 	const (
 		noFinalizer = "metadata: {" + terminatingYAML + "}, "

@@ -148,6 +148,7 @@ func expectRejection(t *testing.T, what string, err error, wantReason metav1.Sta
 	expect.Contains(t, what, err.Error(), wantText)
 }
 
+// An invalid request for the scale subresource fails, and changes no object.
 func TestInvalidRequestsForAScale(t *testing.T) {
 	deployment, custom := emptyManifest(deploymentKind), emptyManifest(customKind)
 	badSelector := manifest("apps/v1 ReplicaSet", "spec: {selector: {matchExpressions: [{key: a, operator: Odd}]}}")
@@ -193,6 +194,7 @@ func TestInvalidRequestsForAScale(t *testing.T) {
 	expectSameJSON(t, "objects after all requests", storedWorkloads(t, c), before)
 }
 
+// A request that is malformed, or names a subresource that the kind lacks, changes no object.
 func TestInvalidRequestsForSubresources(t *testing.T) {
 	ctx := t.Context()
 	deployment, pod, custom := emptyManifest(deploymentKind), emptyManifest(podKind), emptyManifest(customKind)

@@ -103,8 +103,8 @@ func (r *lineRecorder) wantLineWith(t *testing.T, want string) {
 	expect.Contains(t, "recorded lines", strings.Join(r.drain(), "\n"), want)
 }
 
-// wantLoggedError checks that the first error in a log contains want. If want is empty, the log
-// must have no error.
+// wantLoggedError checks that the alphabetically first error in a log contains want. If want is
+// empty, the log must have no error.
 func (r *lineRecorder) wantLoggedError(t *testing.T, want string) {
 	t.Helper()
 	isInfo := func(line string) bool { return strings.HasPrefix(line, `"level"`) }

@@ -30,9 +30,10 @@ import (
 // optionValues maps field names of manager.Options to values of the field's type.
 type optionValues map[string]any
 
-// inheritedOptions apply to each shard as the program has set them.
+// inheritedOptions apply to each shard as the program has set them, except that setUp adds
+// Cache.Shard and Controller.DebugPage.
 var inheritedOptions = optionValues{
-	"Cache":                      cache.Options{SyncPeriod: new(time.Hour)}, // setUp adds Shard
+	"Cache":                      cache.Options{SyncPeriod: new(time.Hour)},
 	"NewCache":                   cache.New,
 	"Client":                     client.Options{DryRun: new(true)},
 	"NewClient":                  client.New,
