@@ -4,10 +4,12 @@
 package fake
 
 import (
+	"cmp"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/internal/convert"
 )
@@ -15,8 +17,9 @@ import (
 // The field manager reads and fills Go types by reflection, which panics at an unexported field.
 // So it uses JSON for all types but Kubernetes' own.
 
-// unstructuredIfCustom returns the form of obj that a type converter can read.
-func unstructuredIfCustom(obj runtime.Object) (runtime.Object, error) {
+// unstructuredIfCustom returns the form of obj that a type converter can read. defaultKind is for a
+// type without TypeMeta.
+func unstructuredIfCustom(obj runtime.Object, defaultKind schema.GroupVersionKind) (runtime.Object, error) {
 	if !convert.NeedsJSON(obj) {
 		return obj, nil
 	}
@@ -26,7 +29,7 @@ func unstructuredIfCustom(obj runtime.Object) (runtime.Object, error) {
 		return nil, err
 	}
 	u := &unstructured.Unstructured{Object: content}
-	u.SetGroupVersionKind(obj.GetObjectKind().GroupVersionKind())
+	u.SetGroupVersionKind(cmp.Or(obj.GetObjectKind().GroupVersionKind(), defaultKind))
 	return u, nil
 }
 

@@ -85,7 +85,7 @@ func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedf
 	var err error
 	if k.typed {
 		s := m.kinds.scheme
-		fm, err = managedfields.NewDefaultFieldManager(throughJSON(m.converter), jsonConvertor{s}, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
+		fm, err = managedfields.NewDefaultFieldManager(throughJSON(m.converter, k.gvk), jsonConvertor{s}, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
 	} else {
 		fm, err = managedfields.NewDefaultCRDFieldManager(m.converter, noConversion{}, noDefaults,
 			unstructuredscheme.NewUnstructuredCreator(), k.gvk, k.gvk.GroupVersion(), subresource, reset)

@@ -60,14 +60,19 @@ func (c firstConverter[C, Option, Value]) TypedToObject(value Value) (runtime.Ob
 }
 
 // jsonTypeConverter passes a custom type to its TypeConverter as an unstructured object.
-type jsonTypeConverter[Option, Value any] struct{ typeConverter[Option, Value] }
+type jsonTypeConverter[Option, Value any] struct {
+	typeConverter[Option, Value]
+	kind schema.GroupVersionKind
+}
 
-func throughJSON[Option, Value any](c typeConverter[Option, Value]) jsonTypeConverter[Option, Value] {
-	return jsonTypeConverter[Option, Value]{c}
+func throughJSON[Option, Value any](
+	c typeConverter[Option, Value], kind schema.GroupVersionKind,
+) jsonTypeConverter[Option, Value] {
+	return jsonTypeConverter[Option, Value]{c, kind}
 }
 
 func (c jsonTypeConverter[Option, Value]) ObjectToTyped(obj runtime.Object, opts ...Option) (none Value, _ error) {
-	readable, err := unstructuredIfCustom(obj)
+	readable, err := unstructuredIfCustom(obj, c.kind)
 	if err != nil {
 		return none, err
 	}

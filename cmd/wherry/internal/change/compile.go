@@ -144,9 +144,10 @@ func onlyOlderGoFails(pkgs []*packages.Package) bool {
 }
 
 // isAboutOlderGo reports whether e only says that this command was built with an older Go than the
-// project uses. Every package then gets that error, and is still type-checked.
+// project uses. A package with such an error is still type-checked.
 func isAboutOlderGo(e packages.Error) bool {
 	return strings.Contains(e.Msg, "(application built with go") ||
+		strings.Contains(e.Msg, "internal error in importing") || // a dependency uses a new feature
 		strings.HasPrefix(e.Msg, "This application uses version go")
 }
 

@@ -4,6 +4,7 @@
 package change
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -21,11 +22,13 @@ func TestCompileProjectWithNewerGo(t *testing.T) {
 
 	tests := []struct {
 		name    string
+		goLine  string // in go.mod; 1.27 by default
 		code    string
 		wantErr string // empty if the code is valid
 	}{
 		{name: "valid code", code: "var size = 1"},
 		{name: "generic method, which is new in Go 1.27", code: "type T int; func (T) M[P any]() {}"},
+		{name: "only an import has generic methods", goLine: "1.26", code: `import "math/rand/v2"; var _ rand.Rand`},
 		{name: "type error", code: "var size = unknown", wantErr: "undefined: unknown"},
 		{name: "error that only the compiler finds", code: "//go:embed a\nvar a string", wantErr: "go:embed"},
 	}
@@ -33,7 +36,7 @@ func TestCompileProjectWithNewerGo(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			dir := t.TempDir()
 			err := os.CopyFS(dir, fstest.MapFS{
-				"go.mod": {Data: []byte("module example.com/a\ngo 1.27\n")},
+				"go.mod": {Data: []byte("module example.com/a\ngo " + cmp.Or(test.goLine, "1.27"))},
 				"a.go":   {Data: []byte("package a\n" + test.code + "\n")},
 			})
 			if err != nil {

@@ -85,7 +85,14 @@ func (r Resource) probablyMeans(served []Resource) (Resource, bool) {
 
 func (r Resource) hasGroupLike(other Resource) bool {
 	// The group of a CRD has a dot, so a group without one cannot be another project's.
-	return !strings.Contains(r.Group, ".") || strings.HasPrefix(other.Group, r.Group+".") || near(r.Group, other.Group)
+	if !strings.Contains(r.Group, ".") || strings.HasPrefix(other.Group, r.Group+".") {
+		return true
+	}
+
+	// Short labels must be equal, because different APIs have names such as ecs and eks.
+	return slices.EqualFunc(strings.Split(r.Group, "."), strings.Split(other.Group, "."), func(a, b string) bool {
+		return a == b || min(len(a), len(b)) > 4 && near(a, b)
+	})
 }
 
 func (r Resource) hasPluralLike(other Resource) bool {

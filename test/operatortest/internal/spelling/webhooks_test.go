@@ -69,6 +69,7 @@ func TestRuleThatMayBeRightGetsNoWarning(t *testing.T) {
 		{name: "subresource", rule: "/v1/pods/eviction"},
 		{name: "another project's CRD", rule: "db.example.org/v1/backups"},
 		{name: "another project's namesake", rule: "batch.example.org/v1/jobs"},
+		{name: "namesake in a group with a similar short name", rule: "eng.example.com/v1/jobs"},
 		{name: "uninstalled CRD of a served group", rule: "gateway.example.org/v1/udproutes"},
 	}
 	for _, test := range tests {
