@@ -19,6 +19,7 @@ func TestContentsListEachPageOnce(t *testing.T) {
 		t.Errorf("README.md does not link to %s", contents)
 	}
 
+	// Count the links in the section "Pages", which ends at the next heading.
 	_, table, _ := strings.Cut(readText(t, contents), "\n## Pages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
 	linkCount := map[string]int{}

@@ -12,7 +12,9 @@ import (
 )
 
 var (
+	// usedMetric matches the name of a metric that Wherry exports, by its prefix.
 	usedMetric = regexp.MustCompile(`\b(?:controller_runtime|wherry|workqueue|rest_client|leader_election)_[a-z_]+`)
+	// quotedName captures the content of a Go string literal such as "reconcile_total".
 	quotedName = regexp.MustCompile(`"([a-z_]+)"`)
 )
 

@@ -11,7 +11,9 @@ import (
 )
 
 var (
-	citedTest    = regexp.MustCompile("`((?:Test|Fuzz)[A-Za-z0-9]+)`")
+	// citedTest captures the name of a test that Markdown text has in backquotes.
+	citedTest = regexp.MustCompile("`((?:Test|Fuzz)[A-Za-z0-9]+)`")
+	// declaredTest captures the name in the declaration of a test or fuzz test.
 	declaredTest = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9]+)\(\w+ \*testing\.[TF]\)`)
 )
 

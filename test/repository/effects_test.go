@@ -21,16 +21,17 @@ const (
 	effectsList = "test/repository/testdata/effects.txt"
 )
 
-// A cause is a package that changes the process when it is imported.
+// A cause is a package whose import has side effects on global state.
 type cause struct {
-	path    string
-	name    string   // in effectsList
+	path    string   // the import path
+	name    string   // the short name of its effects in effectsList
 	effects []string // as effectsProgram prints them
 }
 
 // harmlessCauses is the number of entries at the start of causes that cannot disturb a program.
 const harmlessCauses = 2
 
+// causes lists all such packages that Wherry links.
 var causes = []cause{
 	{path: "expvar", name: "/debug/vars", effects: []string{"route GET /debug/vars"}}, // Prometheus imports it
 	{path: module + "/manager/metrics", name: "default-REST-metrics", effects: []string{"default REST metrics"}},
@@ -46,6 +47,7 @@ var causes = []cause{
 	}},
 }
 
+// isLinkedBy reports whether importing p links the cause, directly or through a dependency.
 func (c cause) isLinkedBy(p listedPackage) bool {
 	return p.ImportPath == c.path || slices.Contains(p.Deps, c.path)
 }

@@ -15,11 +15,11 @@ import (
 )
 
 // TestMain runs the tests in the root of the repository, where all their paths start.
-func TestMain(match *testing.M) {
+func TestMain(m *testing.M) {
 	if err := os.Chdir("../.."); err != nil {
 		log.Fatal(err)
 	}
-	match.Run()
+	m.Run()
 }
 
 // readText returns the content of a file.

@@ -22,8 +22,8 @@ import (
 // in this file find them in the source, and require each to be listed here with a reason. Before
 // you add an entry, try an argument, a field or a clear error message instead.
 
-// reconcileKeys are the context keys through which the controller, keep and the client talk.
-// controller/DESIGN.md has their table.
+// reconcileKeys are the context keys through which the packages controller, controller/keep and
+// client share information during a reconcile. controller/DESIGN.md has a table of them.
 var reconcileKeys = map[string]string{
 	"client.WriteObserverKey":   "the debug page must see the writes of every client, also of a wrapped one",
 	"extension.ReadObserverKey": "TrackReads must see the reads of every client, also of a wrapped one",
@@ -37,7 +37,7 @@ var reconcileKeys = map[string]string{
 	"keep.finalizerCallsKey":    "the message of keep.Status names a finalizer that the reconcile has not reached",
 }
 
-// otherKeys are the context keys that one layer keeps to itself.
+// otherKeys are the context keys that are used within a single layer of the library.
 var otherKeys = map[string]string{
 	"admission.requestKey":           "controller-runtime's RequestFromContext",
 	"client.resultKey":               "client-go's rest.Request does not return the headers of a response",
@@ -94,6 +94,7 @@ var statefulVariables = map[string]string{
 	"controller/keep/internal/jsontree.jsonFields": savesWork,
 }
 
+// Reasons that several entries of statefulVariables share.
 const (
 	requiredByUpstreamAPI = "controller-runtime's API makes this a matter of the whole process"
 	savesWork             = "it only saves work, and changes no result"
@@ -172,17 +173,19 @@ func contextKeys(p checkedPackage) (keys []string) {
 			if !ok {
 				continue
 			}
+
 			var key ast.Expr
 			function := types.ExprString(call.Fun)
 			switch {
-			case function == "context.WithValue":
+			case function == "context.WithValue": // context.WithValue(ctx, key{}, value)
 				key = call.Args[1]
 			case strings.HasSuffix(function, ".Value") && len(call.Args) == 1 && isCompositeLiteral(call.Args[0]):
-				key = call.Args[0]
+				key = call.Args[0] // ctx.Value(key{})
 			default:
 				continue
 			}
 
+			// Turn "liveKey{}" into "reads.liveKey".
 			name := strings.TrimSuffix(types.ExprString(key), "{}")
 			if !strings.Contains(name, ".") {
 				name = file.Name.Name + "." + name
@@ -215,7 +218,7 @@ func packageVariables(p checkedPackage) (specs []*ast.ValueSpec) {
 }
 
 // isSynchronized reports whether a type is one of package sync or sync/atomic, or has such a field
-// at any depth.
+// at any depth. seen stops the search at recursive types.
 func isSynchronized(t types.Type, seen map[types.Type]bool) bool {
 	if seen[t] {
 		return false

@@ -16,8 +16,8 @@ var (
 	mention = regexp.MustCompile(`((?:docs|compat|test/apiserver)/[A-Za-z0-9_-]+\.md)(#[a-z0-9_-]+)?`)
 	// releaseHeading captures the commit in a changelog heading such as "## 0.9.0 (7b5d2b0)".
 	releaseHeading = regexp.MustCompile(`(?m)^## \S+ \(([0-9a-f]+)\)$`)
-	// mentioning are the extensions of the files with messages, Go documentation, templates, alerts
-	// and the dashboard.
+	// userFacingExts are the extensions of the files with messages, Go documentation, templates,
+	// alerts and the dashboard.
 	userFacingExts = []string{".go", ".txtar", ".tpl", ".yaml", ".json"}
 )
 
@@ -54,27 +54,34 @@ func TestPagesThatReleasesNameExist(t *testing.T) {
 		t.Skip("needs the whole git history; make test-long runs it")
 	}
 
-	// Search the commits of all releases at once. Each result has the form COMMIT:PATH:TEXT.
-	args := []string{"grep", "--fixed-strings", ".md"}
-	releases := releaseHeading.FindAllStringSubmatch(readText(t, "CHANGELOG.md"), -1)
-	for _, match := range releases {
-		args = append(args, match[1])
-	}
-	args = append(args, "--", ":!*_test.go")
-	for _, ext := range userFacingExts {
-		args = append(args, "*"+ext)
-	}
-	out, err := exec.CommandContext(t.Context(), "git", args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("search the releases (in a shallow clone, run git fetch --unshallow): %v\n%s", err, out)
+	var releases []string // their commits
+	for _, match := range releaseHeading.FindAllStringSubmatch(readText(t, "CHANGELOG.md"), -1) {
+		releases = append(releases, match[1])
 	}
 
 	seen := 0
-	for line := range strings.Lines(string(out)) {
+	for line := range strings.Lines(grepForPages(t, releases)) {
 		commit, rest, _ := strings.Cut(line, ":")
 		path, text, _ := strings.Cut(rest, ":")
 		seen += checkMentions(t, path+" of release "+commit, text)
 	}
 	checkFoundAtLeast(t, "releases", len(releases), 5)
 	checkFoundAtLeast(t, "mentions", seen, 5)
+}
+
+// grepForPages searches the user-facing files of the commits for ".md". Each line of the result has
+// the form COMMIT:PATH:TEXT.
+func grepForPages(t *testing.T, commits []string) string {
+	t.Helper()
+	args := append([]string{"grep", "--fixed-strings", ".md"}, commits...)
+	args = append(args, "--", ":!*_test.go")
+	for _, ext := range userFacingExts {
+		args = append(args, "*"+ext)
+	}
+
+	out, err := exec.CommandContext(t.Context(), "git", args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("search the releases (in a shallow clone, run git fetch --unshallow): %v\n%s", err, out)
+	}
+	return string(out)
 }

@@ -34,6 +34,7 @@ func placeholderLinks(source string) (links []string) {
 	}
 }
 
+// Documentation tools turn a URL in a Go comment into a link, so none may lead to the placeholder.
 func TestCommentsDoNotLinkToThePlaceholder(t *testing.T) {
 	files := readFilesWithExt(t, ".go")
 	for path, text := range files {
@@ -45,6 +46,7 @@ func TestCommentsDoNotLinkToThePlaceholder(t *testing.T) {
 	checkFoundAtLeast(t, "Go files", len(files), 5)
 }
 
+// The search above finds only URLs of the placeholder, and only in comments.
 func TestPlaceholderLinks(t *testing.T) {
 	const (
 		page      = "https://github.com/wherry-dev/wherry/blob/main/LICENSE"
@@ -98,6 +100,7 @@ func placeholderLines(text string) (found []string) {
 	return found
 }
 
+// No page, template, script or message may link to the placeholder or download from it.
 func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 	for _, ext := range []string{".md", ".txtar", ".txt", ".sh", ".go"} {
 		files := readFilesWithExt(t, ext)
@@ -121,6 +124,7 @@ func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 	}
 }
 
+// The search above reports links and public downloads, but not the use of a clone or private host.
 func TestPlaceholderLines(t *testing.T) {
 	// The path is in two parts, so that a search and replace of the module path leaves it alone.
 	const module = "github.com/" + "wherry-dev/wherry"

@@ -26,20 +26,22 @@ func manualPages(t *testing.T) []string {
 
 // goSnippets returns the Go blocks of a page.
 func goSnippets(page string) (blocks []string) {
-	for rest := page; ; {
-		_, after, found := strings.Cut(rest, "\n```go\n")
+	for {
+		_, afterFence, found := strings.Cut(page, "\n```go\n")
 		if !found {
 			return blocks
 		}
-		block, left, _ := strings.Cut(after, "\n```")
-		blocks, rest = append(blocks, block), left
+
+		block, rest, _ := strings.Cut(afterFence, "\n```")
+		blocks = append(blocks, block)
+		page = rest
 	}
 }
 
 // normalize removes indentation and blank lines, so that a snippet matches code at any indentation.
 func normalize(text string) string {
 	var b strings.Builder
-	b.WriteByte('\n')
+	b.WriteByte('\n') // so that a snippet matches only from the start of a line
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" {
 			b.WriteString(line + "\n")

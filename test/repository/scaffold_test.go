@@ -21,6 +21,7 @@ const scaffoldDir = "examples/operator"
 // in imports. So no other place, apart from the metadata in PROJECT, may mention the project's
 // path.
 func TestScaffoldCanBeCopied(t *testing.T) {
+	// A line of an import block, with an optional alias, that names a package of the project.
 	ownImport := regexp.MustCompile(`(?m)^\t(\w+ )?"` + module + "/" + scaffoldDir + `(/[\w/]+)?"$`)
 	importCount := 0
 
@@ -42,7 +43,8 @@ func TestScaffoldCanBeCopied(t *testing.T) {
 	}
 }
 
-// walkScaffold calls visit for each file of the scaffold, except what make writes there.
+// walkScaffold calls visit for each file of the scaffold, except test binaries, other build output
+// and cluster data.
 func walkScaffold(t *testing.T, visit func(path string, content []byte)) {
 	t.Helper()
 	err := filepath.WalkDir(scaffoldDir, func(path string, entry fs.DirEntry, err error) error {

@@ -4,17 +4,18 @@
 package repository_test
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
 )
 
-// selectorFromLabels matches a selector whose value is also the labels of an object or of its pods.
+// selectorFromLabels matches a selector whose value is also the labels of an object or of its pods,
+// such as "MatchLabels: labels}", "Selector: podLabels(obj)" or "Selector: obj.Labels".
 var selectorFromLabels = regexp.MustCompile(`(Selector|MatchLabels): +(labels[,}]|podLabels\(|\w+\.Labels\b)`)
 
-// People copy these children, and later add a label. If that changed a selector too, the Deployment
-// would be rejected, or the Service would lose its endpoints while its owner stays Ready.
+// Users copy the Deployments and Services of these examples, and later add a label. So no selector
+// may share its map with the labels. Otherwise the API server would reject the Deployment, whose
+// selector is immutable, or the Service would silently lose its endpoints.
 func TestCopiedChildrenKeepSelectorsApartFromLabels(t *testing.T) {
 	for _, pattern := range []string{
 		"docs/children.md",
@@ -30,11 +31,7 @@ func TestCopiedChildrenKeepSelectorsApartFromLabels(t *testing.T) {
 		}
 
 		for _, name := range names {
-			code, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := selectorFromLabels.Find(code); got != nil {
+			if got := selectorFromLabels.FindString(readText(t, name)); got != "" {
 				t.Errorf("%s has %q, want a selector with a map of its own", name, got)
 			}
 		}

@@ -19,41 +19,43 @@ var (
 	// shellBlock captures the language and the content of a fenced shell block.
 	shellBlock = regexp.MustCompile("(?ms)^ *```(sh|bash|zsh|shell|console)\\b[^\n]*\n(.*?)^ *```")
 	// promptedLine captures a command after a "$ " prompt, with its continuation lines.
-	promptedLine   = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*.*\n)`)
+	promptedLine = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*.*\n)`)
+	// templateAction matches an action of text/template, which readers never see.
 	templateAction = regexp.MustCompile(`\{\{.*?\}\}`)
 	// quotedText matches an escaped character, a text in quotes, or a quoted here-document.
 	quotedText = regexp.MustCompile(`(?s)\\.|<<'[A-Z]+'.*?\n *[A-Z]+\n|'[^']*'|"(?:\\.|[^"\\])*"`)
 )
 
 // zshRules match what an interactive zsh with its default options reads differently from a script.
+// The comment after each pattern is an example of what it rejects.
 var zshRules = []struct {
 	pattern        *regexp.Regexp
 	inDoubleQuotes bool // the rule also applies inside double quotes
 	advice         string
 }{
 	{
-		pattern: regexp.MustCompile(`(^|[\s;])#`),
+		pattern: regexp.MustCompile(`(^|[\s;])#`), // make run # a remark
 		advice:  "# starts no comment: move the remark into the text",
 	},
 	{
-		pattern: regexp.MustCompile(`[^$][*?]|\[[^\s\[]`),
+		pattern: regexp.MustCompile(`[^$][*?]|\[[^\s\[]`), // curl host/readyz?verbose
 		advice:  "a pattern that matches no file is an error: quote *, ? and [",
 	},
 	{
-		pattern: regexp.MustCompile(`\s=\S`),
+		pattern: regexp.MustCompile(`\s=\S`), // [ a == b ]
 		advice:  "a word that begins with = names a command: quote it",
 	},
 	{
-		pattern: regexp.MustCompile(`\bmake\s.*=~`),
+		pattern: regexp.MustCompile(`\bmake\s.*=~`), // make DIR=~/a
 		advice:  "~ after = is not expanded in an argument: write $HOME",
 	},
 	{
-		pattern:        regexp.MustCompile(`[^$]![^\s=(]`),
+		pattern:        regexp.MustCompile(`[^$]![^\s=(]`), // echo "a!b"
 		inDoubleQuotes: true,
 		advice:         "! recalls an earlier command: put it in single quotes",
 	},
 	{
-		pattern:        regexp.MustCompile(`\$\w+(\[|:[aAcehlPqQrstu])`),
+		pattern:        regexp.MustCompile(`\$\w+(\[|:[aAcehlPqQrstu])`), // $IMAGE:latest
 		inDoubleQuotes: true,
 		advice:         "[ or : after a variable changes its value: write ${NAME}",
 	},
@@ -117,6 +119,7 @@ func TestShellBlocksWorkInZsh(t *testing.T) {
 	}
 }
 
+// pastedFrom returns only commands, without prompts, output or blocks in other languages.
 func TestPastedFrom(t *testing.T) {
 	const page = "# Title\n" +
 		"```sh background\na\nb\n```\n" + // pasted as a whole

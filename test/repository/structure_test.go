@@ -186,6 +186,7 @@ func TestImports(t *testing.T) {
 	}
 }
 
+// These examples show the rules that TestImports enforces.
 func TestImportError(t *testing.T) {
 	const rootPackage = ""
 	for _, test := range []struct {
@@ -217,14 +218,15 @@ func TestImportError(t *testing.T) {
 	}
 }
 
+// Only test helpers may depend on bannedPackages, even indirectly.
 func TestBannedPackages(t *testing.T) {
 	for _, p := range rootPackages(t) {
 		if withinAny(p.relPath(), testPackages) {
 			continue
 		}
-		for _, d := range p.Deps {
-			if withinAny(d, bannedPackages) {
-				t.Errorf("%s links %s, which links all API groups of Kubernetes", p.ImportPath, d)
+		for _, dependency := range p.Deps {
+			if withinAny(dependency, bannedPackages) {
+				t.Errorf("%s links %s, which links all API groups of Kubernetes", p.ImportPath, dependency)
 			}
 		}
 	}
@@ -254,6 +256,7 @@ func TestDirectRequirements(t *testing.T) {
 	}
 }
 
+// Each library package must have a doc.go.
 func TestPackagesHaveDocs(t *testing.T) {
 	for _, p := range rootPackages(t) {
 		if p.Name != "main" && len(p.GoFiles) > 0 && !slices.Contains(p.GoFiles, "doc.go") {
@@ -285,6 +288,7 @@ func TestSourceFiles(t *testing.T) {
 	}
 }
 
+// checkFunctionLengths reports each function of a Go file that exceeds maxFunctionLines.
 func checkFunctionLengths(t *testing.T, path, source string) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, path, source, parser.SkipObjectResolution)

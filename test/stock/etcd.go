@@ -38,8 +38,7 @@ var testedEtcd = version.MajorMinor(3, 6)
 var etcdVersionLine = regexp.MustCompile(`(?m)^etcd Version: (\S+)`)
 
 // etcdFor returns the path of the etcd to use with Kubernetes 1.minor. That is the one in folder,
-// unless it is too old: then etcdFor builds one into workDir, because conda-forge has only etcd
-// 3.4.
+// unless it is too old. conda-forge has only etcd 3.4, so a newer one is built into workDir.
 func etcdFor(ctx context.Context, minor int, folder, workDir string) (string, error) {
 	installed := filepath.Join(folder, "etcd")
 	if minor < streamingListsMinor {
@@ -51,12 +50,18 @@ func etcdFor(ctx context.Context, minor int, folder, workDir string) (string, er
 	}
 
 	fmt.Printf("etcd %s is too old for streaming lists: building the version that test/apiserver requires\n", found)
+	return buildEtcd(ctx, workDir)
+}
+
+// buildEtcd compiles etcd in the module test/apiserver, and returns the path of the binary.
+func buildEtcd(ctx context.Context, workDir string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, buildTimeout)
 	defer cancel()
+
 	built := filepath.Join(workDir, "etcd")
 	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", built, etcdPackage)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "apiserver", os.Stdout, os.Stderr
-	cmd.Env = compiler.WithFewerCollections(cmd.Environ())
+	cmd.Env = compiler.WithFewerCollections(cmd.Environ()) // less garbage collection in the compiler
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("build %s: %w: set %s to a directory with etcd %s or newer",
 			etcdPackage, err, envFolders, minStreamingEtcd)

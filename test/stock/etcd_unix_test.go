@@ -56,6 +56,8 @@ func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 	t.Setenv(envFolders, "")
 	cache, err := os.UserCacheDir()
 	harness.Must(t, err)
+
+	// install puts fake binaries where findReleases looks before it downloads anything.
 	install := func(kubernetes, etcd string) {
 		bin := filepath.Join(cache, "wherry-stock", kubernetes, "bin")
 		writeProgramPrinting(t, filepath.Join(bin, "kube-apiserver"), "Kubernetes v"+kubernetes)
@@ -67,7 +69,9 @@ func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 	}
 	_, err = findReleases(t.Context(), t.TempDir())
 	expect.Contains(t, "error with only etcd 3.5", fmt.Sprint(err), "etcd 3.6 or later")
-	install(testedVersions[len(testedVersions)-1], "3.6.0")
+
+	newestKubernetes := testedVersions[len(testedVersions)-1]
+	install(newestKubernetes, "3.6.0")
 	_, err = findReleases(t.Context(), t.TempDir())
 	harness.Must(t, err)
 }

@@ -38,7 +38,7 @@ func (s suite) build(ctx context.Context, workDir string) (program string, err e
 	return program, nil
 }
 
-// job is one suite on one release.
+// job runs the tests of one package (a suite) on one version of kube-apiserver (a release).
 type job struct {
 	suite
 	release
@@ -56,21 +56,26 @@ type result struct {
 
 // run runs the suite's short tests, except those that are omitted on the job's release.
 func (j job) run(ctx context.Context) result {
-	var skip []string
-	for _, o := range j.omissions(j.minor) {
-		// Anchor each level of the name: TestA/b becomes ^TestA$/^b$.
-		skip = append(skip, "^"+strings.ReplaceAll(regexp.QuoteMeta(o.name), "/", "$/^")+"$")
-	}
-
 	cmd := exec.CommandContext(ctx, j.program,
 		"-test.v", "-test.short", "-test.timeout=15m", "-test.parallel=12",
-		"-test.run="+j.pattern, "-test.skip="+strings.Join(skip, "|"))
-	cmd.Dir, cmd.Env = j.dir, append(compiler.WithFewerCollections(os.Environ()), j.environment()...)
+		"-test.run="+j.pattern, "-test.skip="+j.skipPattern())
+	cmd.Dir = j.dir
+	cmd.Env = append(compiler.WithFewerCollections(os.Environ()), j.environment()...)
 	cmd.WaitDelay = 10 * time.Second // for programs that a test has left running
 
 	start := time.Now()
 	output, err := cmd.CombinedOutput()
 	return result{job: j, output: string(output), took: time.Since(start).Round(time.Second), err: err}
+}
+
+// skipPattern returns the value of -test.skip that matches exactly the omitted tests.
+func (j job) skipPattern() string {
+	var skip []string
+	for _, o := range j.omissions(j.minor) {
+		// Anchor each level of the name: TestA/b becomes ^TestA$/^b$.
+		skip = append(skip, "^"+strings.ReplaceAll(regexp.QuoteMeta(o.name), "/", "$/^")+"$")
+	}
+	return strings.Join(skip, "|")
 }
 
 // noteworthy matches the lines that are shown even if a job passes: skipped tests with their
@@ -125,10 +130,13 @@ func (r result) failures(ctx context.Context) []failure.Failure {
 // failures.
 func runJobs(ctx context.Context, jobs []job) (passed int, failures []failure.Failure) {
 	results := make(chan result)
-	for started, ended := 0, 0; ended < len(jobs); {
+	started, ended := 0, 0
+	for ended < len(jobs) {
 		// Start jobs until jobsAtOnce are running.
-		for ; started < min(len(jobs), ended+jobsAtOnce); started++ {
-			go func(j job) { results <- j.run(ctx) }(jobs[started])
+		for started < len(jobs) && started-ended < jobsAtOnce {
+			next := jobs[started]
+			go func() { results <- next.run(ctx) }()
+			started++
 		}
 
 		select {

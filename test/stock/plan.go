@@ -21,7 +21,8 @@ type suite struct {
 	oldestOnly bool
 }
 
-// omission is a suite, test or subtest that cannot run on a stock server.
+// omission is a suite, test or subtest that cannot run on a stock server, that is, on an
+// unmodified kube-apiserver without the controllers and nodes of Wherry's embedded server.
 type omission struct {
 	name   string
 	reason string

@@ -39,7 +39,7 @@ exec "$KUBEBUILDER_ASSETS/kube-apiserver" "$@" --advertise-address=127.0.0.1 --e
 
 // release is a kube-apiserver with its etcd.
 type release struct {
-	folder   string
+	folder   string // the directory with the binaries
 	minor    int    // 29 for Kubernetes 1.29
 	launcher string // the path of the script
 	etcd     string // the path of the program
@@ -95,6 +95,7 @@ func findReleases(ctx context.Context, workDir string) ([]release, error) {
 		releases = append(releases, release{folder: folder, minor: minor, launcher: script, etcd: etcd})
 	}
 
+	// With -oldest there is only one release, which may use an old etcd.
 	if useDefaults && len(releases) > 1 {
 		err := requireTestedEtcd(ctx, releases)
 		if err != nil {
@@ -136,6 +137,7 @@ func install(ctx context.Context, version string) (string, error) {
 		return folder, nil
 	}
 
+	// The check above also fails after Ctrl-C, which must not start an installation.
 	micromamba, err := exec.LookPath("micromamba")
 	if err := errors.Join(err, ctx.Err()); err != nil {
 		return "", err

@@ -158,6 +158,7 @@ FAIL
 	}
 }
 
+// A test can be omitted always, before a minor version of Kubernetes, or from one on.
 func TestOmissionsDependOnTheVersion(t *testing.T) {
 	s := suite{omitted: []omission{{name: "always"}, {name: "new", before: 34}, {name: "old", since: 38}}}
 	for minor, want := range map[int][]string{

@@ -58,8 +58,12 @@ func testersOf(root string, folders []string) (testers []string) {
 		for parent != "." && !hasTests(root, parent) {
 			parent = path.Dir(parent)
 		}
+		if parent == "." {
+			continue
+		}
+
 		for _, tester := range []string{parent, path.Join("test/integration", path.Base(parent))} {
-			if parent != "." && hasTests(root, tester) && !slices.Contains(testers, tester) {
+			if hasTests(root, tester) && !slices.Contains(testers, tester) {
 				testers = append(testers, tester)
 			}
 		}
@@ -89,6 +93,7 @@ func packagesWithTest(root, pattern string) (folders []string) {
 	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
+			return nil
 		case entry.IsDir() && name != "." && isIgnored(entry.Name()):
 			return fs.SkipDir
 		case strings.HasSuffix(name, "_test.go") && !slices.Contains(folders, path.Dir(name)):

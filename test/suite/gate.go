@@ -10,14 +10,47 @@ package main
 // CPU time of building the API server.
 var gate = []group{
 	// These three groups must stay, whatever they cost.
-	{name: "Root module, short form", dir: ".", packages: everything, race: true, flags: short},
-	{name: "Exported and released API", dir: "test/apiparity", packages: everything},
-	{name: "Released data directories", dir: "test/apiserver", packages: []string{"./storage/file"}, flags: short},
+	{
+		name:     "Root module, short form",
+		dir:      ".",
+		packages: everything,
+		race:     true,
+		flags:    short,
+	},
+	{
+		name:     "Exported and released API",
+		dir:      "test/apiparity",
+		packages: everything,
+	},
+	{
+		name:     "Released data directories",
+		dir:      "test/apiserver",
+		packages: []string{"./storage/file"},
+		flags:    short,
+	},
 
-	{name: "The command's changes to users' files", dir: "cmd/wherry", packages: []string{".", "./internal/migrate"}},
-	{name: "Generated histories of children", dir: "test", packages: []string{"./integration/histories"}},
-	{name: "The examples, and the parts of .ci/full", dir: "test", packages: []string{"./integration/situations", "./suite"}},
-	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, flags: onWherry},
+	// These are chosen from the tests that make test skips or shortens.
+	{
+		name:     "The command's changes to users' files",
+		dir:      "cmd/wherry",
+		packages: []string{".", "./internal/migrate"},
+	},
+	{
+		name:     "Generated histories of children",
+		dir:      "test",
+		packages: []string{"./integration/histories"},
+	},
+	{
+		name:     "The examples, and the parts of .ci/full",
+		dir:      "test",
+		packages: []string{"./integration/situations", "./suite"},
+	},
+	{
+		name:     "Behaviour cases on Wherry",
+		dir:      "test/bench",
+		packages: []string{"./behaviour"},
+		flags:    onWherry, // instead of controller-runtime
+	},
 }
 
 // short holds the flags of a group that always runs with -short.

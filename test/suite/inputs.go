@@ -39,11 +39,11 @@ func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 		return err
 	}
 
-	packages := newReach(root)
+	analysis := newReach(root)
 	for _, j := range jobs {
 		files := checkout
-		if j.single != "" && !packages.leavesFolder(j.single) {
-			files, err = fingerprintFolder(filepath.Join(root, j.single))
+		if j.packageDir != "" && !analysis.leavesFolder(j.packageDir) {
+			files, err = fingerprintFolder(filepath.Join(root, j.packageDir))
 			if err != nil {
 				return err
 			}

@@ -42,6 +42,7 @@ func TestResultsAreReused(t *testing.T) {
 	writeFile := func(name, text string) { write(t, filepath.Join(dir, name), text) }
 	writeFile("m/go.mod", "module "+modulePath+"/m\n")
 	writeFile("m/inside/a_test.go", `package a; import "testing"; func TestA(*testing.T) {}`)
+	// The path with ".." marks this package as one that reads other directories.
 	writeFile("m/outside/b_test.go",
 		`package b; import "testing"; const template = "../../template"; func TestB(*testing.T) {}`)
 	writeFile("template", "1")

@@ -16,12 +16,13 @@ import (
 	"time"
 )
 
-// job is one invocation of go test, for some of the packages of a step.
+// job is one invocation of go test, for some of the packages of a step. A step is a set of packages
+// in one module that are tested with the same flags. Its dir is "." for the root module.
 type job struct {
 	step
-	// single is the folder of the job's only package with tests. It is empty for the root module,
-	// and for packages without tests.
-	single string
+	// packageDir is the directory of the job's only package. It is empty for a job that combines
+	// packages: those of the root module, or those without tests.
+	packageDir string
 	// inputs is a fingerprint of the inputs that go test's cache does not track; see setInputs. If it
 	// is empty, no cached result is used outside the root module.
 	inputs string
@@ -43,7 +44,7 @@ func jobsOf(root string, steps []step) []*job {
 			}
 			separate := s
 			separate.packages = []string{pkg}
-			jobs = append(jobs, &job{step: separate, single: folder})
+			jobs = append(jobs, &job{step: separate, packageDir: folder})
 		}
 		if len(combined.packages) > 0 {
 			jobs = append(jobs, &job{step: combined})
@@ -57,7 +58,7 @@ func jobsOf(root string, steps []step) []*job {
 // rank returns the job's position in the start order. Jobs that are not listed in slowest come
 // last.
 func (j *job) rank() int {
-	folder := j.single
+	folder := j.packageDir
 	if j.dir == "." {
 		folder = "."
 	}
@@ -70,7 +71,7 @@ func (j *job) rank() int {
 // excludes reports whether two jobs must not run at the same time.
 func (j *job) excludes(other *job) bool {
 	hasBoth := func(set []string) bool {
-		return slices.Contains(set, j.single) && slices.Contains(set, other.single)
+		return slices.Contains(set, j.packageDir) && slices.Contains(set, other.packageDir)
 	}
 	return slices.ContainsFunc(exclusive, hasBoth)
 }
@@ -79,8 +80,8 @@ func (j *job) excludes(other *job) bool {
 func (j *job) title() string {
 	var title string
 	switch {
-	case j.single != "":
-		title = "./" + j.single
+	case j.packageDir != "":
+		title = "./" + j.packageDir
 	case j.dir == "." && slices.Equal(j.packages, simulations):
 		title = strings.Join(j.packages, " and ")
 	case j.dir == ".":
@@ -124,7 +125,7 @@ func (j *job) args(pattern string, all bool) []string {
 func withInputs(args []string, inputs string) []string {
 	name := "^inputs-" + inputs + "$"
 	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-skip=") }); i >= 0 {
-		args[i] += "|" + name
+		args[i] += "|" + name // a second -skip would replace the first
 		return args
 	}
 	return append(args, "-skip="+name)

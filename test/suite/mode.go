@@ -10,10 +10,10 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
-// mode is a way to run the suite.
+// mode says which groups of packages a make target tests, and with which flags.
 type mode struct {
 	target       string           // the make target that selects this mode
-	groups       []group          // table or gate
+	groups       []group          // those of table.go or of gate.go
 	timeout      string           // for each package; after it, go test prints all stacks
 	runs         func(group) bool // whether a group runs if the user names no packages
 	race         func(group) bool // whether a group runs with the race detector
@@ -23,6 +23,11 @@ type mode struct {
 	announcement string           // what a whole run does and how long it takes
 }
 
+// Predicates for the fields runs and race.
+func allGroups(group) bool       { return true }
+func noGroups(group) bool        { return false }
+func markedForRace(g group) bool { return g.race }
+
 // Only fullMode runs go vet, because CI does that in make lint.
 var (
 	// shortMode is the default, for everyday work.
@@ -30,7 +35,7 @@ var (
 		target: "test", groups: table, timeout: "20m",
 
 		runs:  func(g group) bool { return g.in&inTest != 0 },
-		race:  func(group) bool { return false },
+		race:  noGroups,
 		reuse: true,
 		vet:   "off",
 
@@ -41,8 +46,8 @@ var (
 	gateMode = mode{
 		target: "test-gate", groups: gate, timeout: "20m",
 
-		runs: fullMode.runs,
-		race: longMode.race,
+		runs: allGroups,
+		race: markedForRace,
 		all:  true,
 		vet:  "off",
 
@@ -54,7 +59,7 @@ var (
 		target: "test", groups: table, timeout: "20m",
 
 		runs: func(g group) bool { return g.in == inTest },
-		race: shortMode.race,
+		race: noGroups,
 		vet:  "off",
 
 		announcement: "Running the short form of the tests, without the packages that make test-long runs in full.",
@@ -65,7 +70,7 @@ var (
 		target: "test-long", groups: table, timeout: "70m",
 
 		runs: func(g group) bool { return g.in&inLong != 0 },
-		race: func(g group) bool { return g.race },
+		race: markedForRace,
 		all:  true,
 		vet:  "off",
 
@@ -76,7 +81,7 @@ var (
 	fullMode = mode{
 		target: "test-all", groups: table, timeout: "70m",
 
-		runs: func(group) bool { return true },
+		runs: allGroups,
 		race: func(g group) bool { return g.race || g.dir == "test" },
 		all:  true,
 		vet:  "all",

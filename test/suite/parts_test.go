@@ -33,6 +33,7 @@ func found(t *testing.T, file, pattern string) (groups []string) {
 // .ci/full is divided into parts, which GitHub runs as separate jobs. Together they must test each
 // package as often as make test-all does, and at least once.
 func TestEachPackageBelongsToAPart(t *testing.T) {
+	// The script has the line "parts=(a b)", and the workflow has "part: [a, b]".
 	parts := strings.Fields(found(t, ".ci/full", `^parts=\((.*)\)`)[0])
 	jobs := strings.Split(found(t, ".github/workflows/full.yml", `part: \[(.*)\]`)[0], ", ")
 	if !slices.Equal(jobs, parts) {

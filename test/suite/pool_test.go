@@ -29,7 +29,7 @@ func TestJobsCoverThePlan(t *testing.T) {
 	}
 	expect.Equal(t, "runs of each package", gotRuns, runsOf(t, fullMode))
 
-	if jobs[0].single != slowest[0] {
+	if jobs[0].packageDir != slowest[0] {
 		t.Errorf("%s starts first, want %s", jobs[0].title(), slowest[0])
 	}
 
@@ -45,8 +45,8 @@ func TestJobsCoverThePlan(t *testing.T) {
 func TestNextJob(t *testing.T) {
 	const none = -1
 	// first and second must not run at the same time.
-	first, second := &job{single: exclusive[0][0]}, &job{single: exclusive[0][1]}
-	plain := &job{single: "plain"}
+	first, second := &job{packageDir: exclusive[0][0]}, &job{packageDir: exclusive[0][1]}
+	plain := &job{packageDir: "plain"}
 	fullPool := slices.Repeat([]*job{plain}, jobsAtOnce)
 
 	for name, test := range map[string]struct {
@@ -69,8 +69,8 @@ func TestFailureOfTheGoCommand(t *testing.T) {
 	r := newReport(io.Discard, false)
 	r.stderr = io.Discard
 	withInvalidFlag := &job{
-		step:   step{dir: "test", flags: []string{"-mod=nonsense"}, packages: []string{"./suite"}},
-		single: "test/suite",
+		step:       step{dir: "test", flags: []string{"-mod=nonsense"}, packages: []string{"./suite"}},
+		packageDir: "test/suite",
 	}
 	runner := &pool{root: root, report: r}
 

@@ -107,10 +107,13 @@ var table = []group{
 	{name: "Parts of the wherry command", dir: "cmd/wherry", packages: everything, in: inTest | inLong, part: "command"},
 	{
 		name: "Releases", dir: "test/release", packages: []string{"."}, in: inLong, part: "release",
-		longFlags: []string{"-upgrade-from=71265eb," + lastRelease, "-test-before-merge", "-cache-miss"},
+		longFlags: []string{"-upgrade-from=" + earlyRelease + "," + lastRelease, "-test-before-merge", "-cache-miss"},
 	},
 	{name: "Tools for releases", dir: "test/release", packages: everything, in: inLong, part: "release"},
 }
+
+// earlyRelease is the commit of an old release, from which the upgrade of a project is tested too.
+const earlyRelease = "71265eb"
 
 // lastRelease is the commit of the newest release.
 const lastRelease = "0573184"

@@ -102,7 +102,9 @@ func storeReplicaSetWithStatus(t *testing.T, server, dir string) {
 	stdin, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
 	harness.Must(t, inErr, outErr, cmd.Start())
-	defer func() { harness.Must(t, stdin.Close(), cmd.Wait()) }()
+	defer func() { harness.Must(t, stdin.Close(), cmd.Wait()) }() // closing stdin stops it
+
+	// With --ready-json, the server prints its kubeconfig once it is ready.
 	var ready struct{ Kubeconfig string }
 	harness.Must(t, json.NewDecoder(stdout).Decode(&ready))
 

@@ -114,7 +114,8 @@ func runMake(t *testing.T, dir string, args ...string) string {
 func TestTargetsDoTheSameInAnyDirectory(t *testing.T) {
 	plain, awkward := newFakeClone(t, "plain"), newFakeClone(t, awkwardName)
 	makefiles := readRepoFile(t, "Makefile") + readRepoFile(t, "test/deprecated.mk")
-	targets := regexp.MustCompile(`(?m)^([a-z][a-z./-]*):`).FindAllStringSubmatch(makefiles, -1)
+	targetOfRule := regexp.MustCompile(`(?m)^([a-z][a-z./-]*):`)
+	targets := targetOfRule.FindAllStringSubmatch(makefiles, -1)
 	if len(targets) < 30 {
 		t.Fatalf("found only the targets %q", targets)
 	}
@@ -136,6 +137,7 @@ func TestTargetsDoTheSameInAnyDirectory(t *testing.T) {
 }
 
 // The value of a make variable must arrive as one unchanged argument. Only a leading ~ is expanded.
+// In the output, each argument is in angle brackets, and CLONE stands for the directory.
 func TestVariablesReachThePrograms(t *testing.T) {
 	dir := newFakeClone(t, awkwardName)
 	for _, test := range []struct{ target, variable, want string }{

@@ -3,9 +3,7 @@
 
 package tool
 
-import (
-	"testing"
-)
+import "testing"
 
 // Users paste quoted paths from the command's messages. A shell must read each as one unchanged word.
 func TestAShellReadsAQuotedPathAsItIs(t *testing.T) {
