@@ -61,7 +61,7 @@ type comparison struct {
 }
 
 // Explore learns from two runs without a fault which values are random. In a run with a fault, it
-// must report real differences and tolerate the others.
+// must report real differences and tolerate the others. ("maps" is short for ConfigMaps.)
 func TestDifferences(t *testing.T) {
 	for name, tc := range comparisons {
 		t.Run(name, func(t *testing.T) {

@@ -23,7 +23,8 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// These tests inject faults into a controller's calls to a system outside the cluster.
+// These tests inject faults into a controller's calls to a system outside the cluster. A plan is
+// one fault at one place, such as "late arrival of POST /disks/one #1 of step 1".
 
 // fakeCloud provides disks. It creates a second disk of the same name unless the request repeats an
 // idempotency key. Over HTTP, the key is the request's body.
@@ -217,6 +218,7 @@ func TestSlowCreationIsFoundWithoutHTTP(t *testing.T) {
 	wantInOrder(t, found, "2 disks were created", "POST disk #2: ok")
 }
 
+// A controller that removes its finalizer although the deletion has failed leaks the disk.
 func TestIgnoredErrorOfDeletionIsFound(t *testing.T) {
 	t.Parallel()
 	scenario := diskBugs{ignoresFailedDelete: true}.scenario(t, &fakeCloud{})
@@ -254,6 +256,7 @@ func TestFinalizerThatStaysIsFound(t *testing.T) {
 	wantInOrder(t, result.summary(), "0 problems", "hint: ", want)
 }
 
+// A correct controller survives the faults in its external calls without a finding.
 func TestCorrectControllerOfDisks(t *testing.T) {
 	t.Parallel()
 	scenario := diskBugs{}.scenario(t, &fakeCloud{})

@@ -18,8 +18,7 @@ import (
 // A mistake with the scheme makes every reconcile fail. If the last step deletes the object, the
 // errors stop and all runs end alike, so Explore must recognize these mistakes by themselves.
 
-// exploreCreateAndDelete returns the error from exploring a scenario that creates and deletes an
-// App.
+// exploreCreateAndDelete returns the error of a scenario that creates and deletes an App.
 func exploreCreateAndDelete(t *testing.T, reconcile func(context.Context, client.Client, *App) error) error {
 	setup := func(mgr ctrl.Manager) error { return forApps(mgr, reconcile) }
 	scenario := newAppScenario(setup, remove("one"))

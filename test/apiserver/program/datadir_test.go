@@ -56,6 +56,7 @@ func startInBackground(t *testing.T, args ...string) (*os.Process, func() (int, 
 	must(t, cmd.Start())
 	return cmd.Process, func() (int, string) {
 		_ = cmd.Wait() // the status tells the result
+		t.Logf("output: %s", &output)
 		return cmd.ProcessState.ExitCode(), output.String()
 	}
 }
@@ -109,7 +110,8 @@ func TestDataDirectoryIsReplacedDuringTheStart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
 			server, wait := startInBackground(t, "--data-dir", dir, "--cluster", "exec", "--", "true")
-			// The credentials appear early in the start. eventually multiplies its limit by busy.
+			// The credentials appear early in the start. This waits for up to startLimit, because
+			// eventually multiplies its limit by busy, the allowance for slow machines.
 			eventually(t, startLimit/busy, func() string {
 				if _, err := os.Stat(filepath.Join(dir, "identity.pem")); err != nil {
 					return err.Error()

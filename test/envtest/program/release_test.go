@@ -50,6 +50,7 @@ func writePrebuilt(t *testing.T, dir, output string) string {
 func findAndRun(t *testing.T, s source) (output, messages string) {
 	t.Helper()
 	_, output, messages = found(t, s)
+	t.Logf("messages: %q", messages)
 	return output, messages
 }
 
@@ -151,7 +152,9 @@ func TestReleaseCannotBeUsed(t *testing.T) {
 
 			output, messages := findAndRun(t, fixture.source)
 
-			expect.Contains(t, "binary", output, "compiled")
+			if !strings.HasPrefix(output, "compiled") {
+				t.Errorf("the binary prints %q, want it to begin with compiled", output)
+			}
 			_, rest, _ := strings.Cut(messages, "cannot be downloaded: ")
 			reason, nextLines, _ := strings.Cut(rest, "\n")
 			expect.Contains(t, "reason", reason, tc.wantReason)
@@ -211,8 +214,7 @@ func TestExistingDirectoriesOfBinaries(t *testing.T) {
 	}
 }
 
-// These versions only accompany a replace directive. Whatever a proxy has under them must not be
-// run.
+// These versions only accompany a replace directive. A proxy's code for them must not be run.
 func TestPlaceholderVersionsAreNotDownloaded(t *testing.T) {
 	for _, version := range []string{"v0.1.0", "v0.0.0-00010101000000-000000000000"} {
 		fixture := newReleaseFixture(t)

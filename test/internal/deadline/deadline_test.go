@@ -28,8 +28,7 @@ func setTimeout(t *testing.T, timeout time.Duration) {
 }
 
 // Limit shortens a wait so that a reserve of up to 5 seconds is left before go test's -timeout.
-// Grace, which is for cleanup, may use part of the reserve. Near reports that waits are out of
-// time.
+// Grace, which is for cleanup, may use part of the reserve. Near reports that time is up.
 func TestLimits(t *testing.T) {
 	defer setTimeout(t, timeoutFlag())
 	const requested = 2 * time.Minute

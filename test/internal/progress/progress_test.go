@@ -11,8 +11,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// On a terminal, a progress line is erased by the next write or by Clear. In a file, all lines
-// stay.
+// On a terminal, a progress line is erased by the next write or by Clear. A file keeps all lines.
 func TestWriter(t *testing.T) {
 	// All but "ok" are progress lines, which are recognized by their prefix.
 	lines := []string{"... one\n", "... two\n", "ok\n", "building the API server program: package 3\n"}

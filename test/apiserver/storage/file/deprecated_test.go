@@ -100,6 +100,7 @@ func TestCheckReadsEveryFile(t *testing.T) {
 	}
 }
 
+// After a repair in place, Check no longer reports the damage.
 func TestCheckAfterRepairInPlace(t *testing.T) {
 	dir, _, _ := damaged(t)
 	repaired := openTest(t, Options{Dir: dir, Repair: true})

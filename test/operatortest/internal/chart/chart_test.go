@@ -18,7 +18,8 @@ import (
 )
 
 // These tests generate a chart from the manifests in testdata, and render it with Helm into a
-// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+// namespace called "no", which YAML reads as false if the chart forgets to quote it. Rendered
+// objects are identified as "Kind namespace/name".
 
 // Strings in the manifests must pass through the chart unchanged, whatever they look like.
 func TestTextStaysText(t *testing.T) {

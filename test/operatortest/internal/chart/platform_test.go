@@ -17,7 +17,8 @@ import (
 )
 
 // These tests generate a chart from the manifests in testdata, and render it with Helm into a
-// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+// namespace called "no", which YAML reads as false if the chart forgets to quote it. Rendered
+// objects are identified as "Kind namespace/name".
 
 // The chart's schema rejects a mistaken value, and the error names the field.
 func TestUnknownValuesAreRefused(t *testing.T) {
@@ -200,6 +201,7 @@ func TestSeveralReplicas(t *testing.T) {
 	release.wantFields(t, "PodDisruptionBudget no/for-other", "metadata", "name: for-other")
 }
 
+// Values rename the ServiceAccount, aggregate roles, and restrict roles to namespaces.
 func TestAccountsAndRoles(t *testing.T) {
 	t.Parallel()
 	const label = "rbac.authorization.k8s.io/aggregate-to-edit"

@@ -10,7 +10,8 @@ import (
 )
 
 // These tests generate a chart from the manifests in testdata, and render it with Helm into a
-// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+// namespace called "no", which YAML reads as false if the chart forgets to quote it. Rendered
+// objects are identified as "Kind namespace/name".
 
 // watchNamespaces restricts the operator, its roles and its webhooks to the given namespaces. It
 // also turns the metrics off, because protecting them needs cluster-wide permissions.
@@ -51,6 +52,7 @@ manager: {args: ['--metrics-bind-address=:8443']}`)
 	release.wantNoObjects(t, "Role no/")
 }
 
+// Turning the operator's ClusterRole into Roles must not break the project's other RBAC objects.
 func TestWatchNamespacesKeepsOtherRoles(t *testing.T) {
 	const (
 		roleWithSameName = `{apiVersion: rbac.authorization.k8s.io/v1, kind: Role,

@@ -9,7 +9,8 @@ import (
 )
 
 // These tests generate a chart from the manifests in testdata, and render it with Helm into a
-// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+// namespace called "no", which YAML reads as false if the chart forgets to quote it. Rendered
+// objects are identified as "Kind namespace/name".
 
 // manager.args and manager.env add to what the manifests have: two flags, and the variables LIMIT
 // and GOMEMLIMIT.

@@ -16,7 +16,8 @@ import (
 )
 
 // These tests generate a chart from the manifests in testdata, and render it with Helm into a
-// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+// namespace called "no", which YAML reads as false if the chart forgets to quote it. Rendered
+// objects are identified as "Kind namespace/name".
 
 // Values replace the timeout and failure policy of admission webhooks. They can only narrow the
 // selectors: their labels and expressions are appended to those of the manifests.

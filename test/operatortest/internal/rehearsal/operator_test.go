@@ -72,6 +72,7 @@ func leasesOf(t *testing.T, rehearsal *Rehearsal) []coordinationv1.Lease {
 	return leases.Items
 }
 
+// A DaemonSet is the operator only if no Deployment is, and it then needs the webhook flags.
 func TestWorkloads(t *testing.T) {
 	daemonSet := exampleAsDaemonSet(t)
 
@@ -137,6 +138,8 @@ func TestLeaderElectionFlags(t *testing.T) {
 	})
 }
 
+// probeFilter drops a log line that repeats an earlier failure of a health check. The leading
+// numbers stand for timestamps.
 func TestRepeatedHealthChecksAreLeftOut(t *testing.T) {
 	var got strings.Builder
 	filter := &probeFilter{out: &got}
@@ -145,7 +148,7 @@ func TestRepeatedHealthChecksAreLeftOut(t *testing.T) {
 		"1 healthz check failed a\n2 healthz check failed a\nother\n",
 		"3 healthz check failed a\n",
 		"4 healthz check failed b\n",     // Another check has failed.
-		"5 ", "healthz check failed a\n", // One line arrives in two writes.
+		"5 ", "healthz check failed a\n", // A line that is split across writes is never dropped.
 		"no end",
 	} {
 		_, err := io.WriteString(filter, part)

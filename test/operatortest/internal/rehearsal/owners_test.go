@@ -45,7 +45,7 @@ Check the roles and bindings that make render prints:
 	websites/finalizers.web.example.com in the namespace default: update`
 
 // On OpenShift, an owner reference with blockOwnerDeletion needs permission to update the owner's
-// finalizers. Other clusters do not check that, so a missing permission is only a warning.
+// finalizers. Most clusters do not check that, so a missing permission is only a warning.
 func TestOwnersWithoutPermissionAreAWarning(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

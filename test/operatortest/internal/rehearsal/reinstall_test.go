@@ -97,8 +97,7 @@ func decodeObject(t *testing.T, manifest string) *unstructured.Unstructured {
 }
 
 // Webhooks and policies from the first run must not block the second installation. The operator is
-// not yet running to admit the Website, and the first run has left two objects that reject the
-// Note.
+// not yet running to admit the Website, and a leftover webhook and policy reject the Note.
 func TestSecondRunOnTheSameData(t *testing.T) {
 	project := newPersistentProject(t)
 	firstManifests := project.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"),
