@@ -4,8 +4,8 @@
 package client_test
 
 import (
-	"fmt"
 	"testing"
+	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -13,7 +13,6 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/test/envtest"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // TestKindsComeAndGo checks that a kind can be used as soon as it is installed, that its removal is
@@ -41,12 +40,17 @@ func TestKindsComeAndGo(t *testing.T) {
 		}
 
 		must(t, envtest.UninstallCRDs(config, options))
-		harness.EventuallyWithin(t, timeout, "the client notices the removal", func() error {
+
+		// Ask without a pause, so that requests arrive while the server is removing the kind, and
+		// the next installation follows at once.
+		for start := time.Now(); ; {
 			err := c.Get(ctx, client.ObjectKey{Namespace: ns, Name: "none"}, newGadget("none"))
-			if !meta.IsNoMatchError(err) {
-				return fmt.Errorf("got %v, want a NoMatch error", err)
+			if meta.IsNoMatchError(err) {
+				break
 			}
-			return nil
-		})
+			if time.Since(start) > timeout {
+				t.Fatalf("Get after the %s removal: got %v, want a NoMatch error", round, err)
+			}
+		}
 	}
 }
