@@ -38,12 +38,22 @@ const (
 
 var namespacesShareNothing = cannotOccur("the objects are namespaces, and a reconcile writes only into its own")
 
-// exampleRows describes the programs in examples for TestSituations. Each row says how to run a
-// reconciler, which object it gets, and what it must make of it. In manifests, $name is the
-// object's name, $marker a secret value that must not leak, and $long 64 characters. The usual test
-// of each situation creates the object under the name "one". A malformed object whose name begins
-// with "bad" must get Ready=False.
-var exampleRows = []row{{
+// exampleRows describes the programs in examples for TestSituations. A row has three parts:
+//
+//   - How to run the reconciler.
+//   - A valid object, which the tests create under the name "one", and what must become of it.
+//   - Malformed objects, and tests that replace or follow the usual test of a situation, such as
+//     a manual edit or a restore. An object whose name begins with "bad" must get Ready=False.
+//
+// In manifests, $name is the object's name, and $marker a secret value that must not leak. $long is
+// 64 characters, one more than a label value allows.
+var exampleRows = []row{
+	scaffoldRow, databaseRow, hostedRow, replicasetRow, podcountRow, greeterRow, serviceRow,
+	tracingRow, fleetRow,
+}
+
+// The operator of a new project runs a Deployment and a Service for each Website.
+var scaffoldRow = row{
 	name:    "scaffold",
 	sources: []string{"examples/operator/internal/controller/website_controller.go"},
 	build:   buildProgram("examples/operator/cmd"),
@@ -53,20 +63,26 @@ var exampleRows = []row{{
 		"--health-probe-bind-address=0",
 		"--zap-log-level=5",
 	},
+
 	prerequisites: []string{loginSecret},
 	object:        `{kind: Website, spec: {html: Hello, secretName: login}}`,
 	children:      []child{{kind: "Deployment", prefix: "$name"}, {kind: "Service", prefix: "$name"}},
+
 	malformed: []string{
 		`{kind: Website, metadata: {name: bad-$long}, spec: {secretName: login}}`,
 		`{kind: Website, metadata: {name: bad-secret}, spec: {secretName: missing}}`,
 	},
-}, {
+}
+
+// The database example runs a server and an application. Its password and PVCs outlive a Database.
+var databaseRow = row{
 	name:    "database",
 	sources: []string{"examples/database/reconciler/reconciler.go"},
 	setUp:   func(_ *fixture, mgr ctrl.Manager) error { return database.SetUp(mgr) },
 	options: func(_ *fixture, options *ctrl.Options) {
 		options.Cache.DefaultNamespaces = nil // it has children outside the namespace
 	},
+
 	object: `{` + ownDatabase + `, spec: {image: example.com/shop, storage: 1Gi}}`,
 	children: []child{
 		{kind: "Secret", prefix: "$name-password", isRetained: true, keepsEdits: true},
@@ -77,17 +93,22 @@ var exampleRows = []row{{
 		{kind: "Deployment", prefix: "$name-app"},
 	},
 	checkCleanedUp: func(f *fixture, name string) error {
-		err := f.live.Get(f.Context(), client.ObjectKey{Name: "database:" + f.namespace + ":" + name},
-			&rbacv1.ClusterRoleBinding{})
+		key := client.ObjectKey{Name: "database:" + f.namespace + ":" + name}
+		err := f.live.Get(f.Context(), key, &rbacv1.ClusterRoleBinding{})
 		return checkEqual("the ClusterRoleBinding is gone", apierrors.IsNotFound(err), true)
 	},
+
 	malformed: []string{`{` + ownDatabase + `, metadata: {name: bad-class},
 			spec: {image: shop, storage: 1Gi, storageClass: No Name}}`},
 	afterUsual: testsBySituation{edit: onceKeepsEdits},
-}, {
-	name:          "hosted",
-	sources:       []string{"examples/hosted/reconciler/reconciler.go"},
-	setUp:         setUpHosted,
+}
+
+// The hosted example creates a database at a provider outside the cluster, and deletes it there.
+var hostedRow = row{
+	name:    "hosted",
+	sources: []string{"examples/hosted/reconciler/reconciler.go"},
+	setUp:   setUpHosted,
+
 	prerequisites: []string{loginSecret},
 	object:        `{` + hostedDatabase + `, spec: {gigabytes: 1, credentials: login, deletionPolicy: Delete}}`,
 	children: []child{
@@ -98,7 +119,9 @@ var exampleRows = []row{{
 	checkCleanedUp: func(f *fixture, _ string) error {
 		return checkEqual("databases at the provider", len(f.provider.Databases()), 0)
 	},
+
 	malformed: []string{
+		// The key must be "token", and its value must be valid in an HTTP header.
 		`{kind: Secret, metadata: {name: wrong-key}, stringData: {Token: $marker}}`,
 		`{kind: Secret, metadata: {name: two-lines}, stringData: {token: "$marker\n$marker"}}`,
 		`{` + hostedDatabase + `, metadata: {name: bad-key},
@@ -109,69 +132,90 @@ var exampleRows = []row{{
 			spec: {gigabytes: 9999, credentials: login, deletionPolicy: Delete}}`,
 	},
 	afterUsual: testsBySituation{edit: hostedReportsAnEmptiedPassword},
-}, {
+}
+
+// The replicaset example replaces Kubernetes' own ReplicaSet controller.
+var replicasetRow = row{
 	name:               "replicaset",
 	sources:            []string{"examples/replicaset/reconciler/replicaset.go"},
 	ownCluster:         true,
 	withoutControllers: []string{"replicaset"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		return (&replicaset.ReplicaSet{
+		r := &replicaset.ReplicaSet{
 			Client: mgr.GetClient(),
 			Live:   mgr.GetAPIReader(),
 			Scheme: scheme,
-		}).SetupWithManager(mgr)
+		}
+		return r.SetupWithManager(mgr)
 	},
+
 	object:           replicaSet,
 	noReadyCondition: true,
 	children:         []child{{kind: "Pod", prefix: "$name-"}},
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("ReplicaSet", name, "2", "status", "readyReplicas")
+		return f.checkField("ReplicaSet", name, "status/readyReplicas", "2")
 	},
+
 	malformed: []string{replicaSetWithRejectedPods},
 	insteadOfUsual: testsBySituation{
 		edit: coveredIn("test/integration/replicaset/adoption_test.go",
 			"a pod whose labels no longer match is released unchanged, and replaced"),
 	},
-}, {
-	name:             "podcount",
-	sources:          []string{"examples/podcount/main.go"},
-	build:            buildProgram("examples/podcount"),
+}
+
+// The podcount example labels each ReplicaSet with the number of its pods.
+var podcountRow = row{
+	name:    "podcount",
+	sources: []string{"examples/podcount/main.go"},
+	build:   buildProgram("examples/podcount"),
+
 	object:           replicaSet,
 	noReadyCondition: true,
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("ReplicaSet", name, "2", "metadata", "labels", "pod-count")
+		return f.checkField("ReplicaSet", name, "metadata/labels/pod-count", "2")
 	},
+
 	malformed: []string{replicaSetWithRejectedPods},
 	insteadOfUsual: testsBySituation{
 		edit: expectEditsUndone("ReplicaSet", "one", `{"metadata":{"labels":{"pod-count":"9"}}}`,
 			`{"metadata":{"labels":null}}`),
 	},
-}, {
-	name:             "greeter",
-	sources:          []string{"examples/greeter/main.go"},
-	ownCluster:       true, // it would add a greeting to the ConfigMaps of fleet
-	build:            buildWithTestOptions("examples/greeter"),
+}
+
+// The greeter example adds a greeting to each ConfigMap that has the key "name".
+var greeterRow = row{
+	name:       "greeter",
+	sources:    []string{"examples/greeter/main.go"},
+	ownCluster: true, // it would add a greeting to the ConfigMaps of fleet
+	build:      buildWithTestOptions("examples/greeter"),
+
 	object:           `{kind: ConfigMap, data: {name: $name}}`,
 	noReadyCondition: true,
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("ConfigMap", name, "Hello, "+name+"!", "data", "greeting")
+		return f.checkField("ConfigMap", name, "data/greeting", "Hello, "+name+"!")
 	},
+
 	malformed: []string{
 		`{kind: ConfigMap, metadata: {name: empty}}`,
 		`{kind: ConfigMap, metadata: {name: frozen}, immutable: true, data: {name: ice}}`,
 	},
 	insteadOfUsual: testsBySituation{edit: expectEditsUndone("ConfigMap", "one", `{"data":{"greeting":null}}`)},
 	afterUsual:     testsBySituation{edit: coveredIn("examples/greeter/owner_test.go", "func TestOwnership(")},
-}, {
-	name:             "service",
-	sources:          []string{"examples/service/controller.go"},
-	build:            buildProgram("examples/service"),
-	args:             []string{"--controller", "--address=127.0.0.1:0"},
+}
+
+// The service example only logs failed pods. The annotation makes a pod fail.
+var serviceRow = row{
+	name:    "service",
+	sources: []string{"examples/service/controller.go"},
+	build:   buildProgram("examples/service"),
+	args:    []string{"--controller", "--address=127.0.0.1:0"},
+
 	object:           `{kind: Pod, metadata: {annotations: {wherry.dev/simulate: fail}}, spec: ` + podSpec + `}`,
 	noReadyCondition: true,
 	checkWorks: func(f *fixture, name string) error {
 		return f.checkLogged("A pod has failed", f.namespace, "name="+name)
 	},
+
 	malformed: []string{
 		`{kind: Pod, metadata: {name: pending}, spec: {nodeSelector: {zone: none}, ` + containers + `}}`,
 	},
@@ -179,29 +223,40 @@ var exampleRows = []row{{
 		edit:    cannotOccur("it writes nothing"),
 		restore: cannotOccur("it writes nothing"),
 	},
-}, {
-	name:             "tracing",
-	sources:          []string{"examples/tracing/main.go"},
-	build:            buildWithTestOptions("examples/tracing"),
+}
+
+// The tracing example reconciles Namespaces, and creates a ConfigMap in each.
+var tracingRow = row{
+	name:    "tracing",
+	sources: []string{"examples/tracing/main.go"},
+	build:   buildWithTestOptions("examples/tracing"),
+
 	noReadyCondition: true,
 	children:         []child{{kind: "ConfigMap", prefix: "welcome", staysUnowned: true}},
+
 	insteadOfUsual: testsBySituation{
 		workers:   namespacesShareNothing,
 		edit:      coveredIn("examples/tracing/main.go", "It never changes one that exists."),
 		malformed: cannotOccur("it uses only the name of a namespace"),
 	},
-}, {
-	name:             "fleet",
-	sources:          []string{"examples/fleet/reconciler.go"},
-	build:            buildProgram("examples/fleet"),
-	args:             []string{"--clusters=."},
+}
+
+// The fleet example writes the name of a cluster into each of its namespaces. That is the name of
+// the kubeconfig file, which startProgram calls "home".
+var fleetRow = row{
+	name:    "fleet",
+	sources: []string{"examples/fleet/reconciler.go"},
+	build:   buildProgram("examples/fleet"),
+	args:    []string{"--clusters=."},
+
 	noReadyCondition: true,
 	children:         []child{{kind: "ConfigMap", prefix: "cluster-info"}},
 	checkWorks: func(f *fixture, _ string) error {
-		return f.checkField("ConfigMap", "cluster-info", "home", "data", "name")
+		return f.checkField("ConfigMap", "cluster-info", "data/name", "home")
 	},
+
 	insteadOfUsual: testsBySituation{workers: namespacesShareNothing, malformed: fleetWithInvalidKubeconfigs},
-}}
+}
 
 // If the Secret loses its password, the reconciler must report that, not send an empty password.
 func hostedReportsAnEmptiedPassword(f *fixture) {

@@ -28,6 +28,7 @@ const (
 )
 
 var (
+	// onceKeepsEdits cites the documented limit of children that are written only once.
 	onceKeepsEdits = coveredIn("docs/data.md",
 		"`Once` does not repair a Secret that somebody has edited or emptied")
 
@@ -38,150 +39,213 @@ var (
 	}
 )
 
-// guideRows describes the reconcilers of the guides for TestSituations. Each row says how to run a
-// reconciler, which object it gets, and what it must make of it. In manifests, $name is the
-// object's name, $marker a secret value that must not leak, and $long 64 characters. The usual test
-// of each situation creates the object under the name "one". A malformed object whose name begins
-// with "bad" must get Ready=False.
-var guideRows = []row{{
+// guideRows describes the reconcilers of the guides for TestSituations. A row has three parts:
+//
+//   - How to run the reconciler.
+//   - A valid object, which the tests create under the name "one", and what must become of it.
+//   - Malformed objects, and tests that replace or follow the usual test of a situation, such as
+//     a manual edit or a restore. An object whose name begins with "bad" must get Ready=False.
+//
+// In manifests, $name is the object's name, and $marker a secret value that must not leak. $long is
+// 64 characters, one more than a label value allows.
+var guideRows = []row{
+	childrenRow, stagesRow, serverRow, dataRow, lastBackupRow, statusRow, referencesRow,
+	finalizersRow, labellerRow, tutorialRow,
+}
+
+// The basic reconciler runs a Deployment and a Service for each Site.
+var childrenRow = row{
 	name:    "children",
 	sources: []string{"test/internal/guides/children.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		return (&guides.SiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
+		r := &guides.SiteReconciler{Client: mgr.GetClient()}
+		return r.SetupWithManager(mgr)
 	},
-	object:    site,
-	children:  []child{{kind: "Deployment", prefix: "$name"}, {kind: "Service", prefix: "$name"}},
+
+	object:   site,
+	children: []child{{kind: "Deployment", prefix: "$name"}, {kind: "Service", prefix: "$name"}},
+
 	malformed: []string{siteWithoutImage, siteWithLongName},
-}, {
+}
+
+// SyncInStages runs a migration Job before it updates the Deployment.
+var stagesRow = row{
 	name:    "stages",
 	sources: []string{"test/internal/guides/stages.go"},
 	setUp:   withSync((*guides.SiteReconciler).SyncInStages),
-	object:  site,
+
+	object: site,
 	children: []child{
 		{kind: "Job", prefix: "$name-migrate", keepsEdits: true},
 		{kind: "Deployment", prefix: "$name"},
 		{kind: "Service", prefix: "$name"},
 	},
+
 	malformed: []string{siteWithoutImage, siteWithLongName},
-}, {
+}
+
+// SyncServer has the same stages, and also lets users scale and suspend a Site.
+var serverRow = row{
 	name:    "server",
 	sources: []string{"test/internal/guides/server.go"},
 	setUp:   withSync((*guides.SiteReconciler).SyncServer),
-	object:  site,
+
+	object: site,
 	children: []child{
 		{kind: "Job", prefix: "$name-migrate", keepsEdits: true},
 		{kind: "Deployment", prefix: "$name"},
 		{kind: "Service", prefix: "$name"},
 	},
+
 	malformed: []string{siteWithoutImage, siteWithLongName},
-}, {
+}
+
+// ApplyStorage creates only the password and the PVC of a Site.
+var dataRow = row{
 	name:    "data",
 	sources: []string{"test/internal/guides/data.go"},
 	setUp: withSync(func(r *guides.SiteReconciler, ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 		return ctrl.Result{}, guides.ApplyStorage(ctx, r.Client, site)
 	}),
-	object:         site,
-	children:       siteStorage,
+
+	object:   site,
+	children: siteStorage,
+
 	malformed:      []string{siteWithLongName},
 	insteadOfUsual: testsBySituation{edit: onceKeepsEdits},
-}, {
+}
+
+// SyncWithBackup runs a Job that backs up a Site's PVC when the Site is deleted.
+var lastBackupRow = row{
 	name:    "last-backup",
 	sources: []string{"test/internal/guides/backup.go"},
 	setUp:   withSync((*guides.SiteReconciler).SyncWithBackup),
-	object:  site,
+
+	object: site,
 	children: append([]child{{kind: "Deployment", prefix: "$name"}, {kind: "Service", prefix: "$name"}},
 		siteStorage...),
+
 	malformed: []string{siteWithLongName},
 	afterUsual: testsBySituation{
 		foreground: coveredIn("test/integration/cluster/argocd_test.go", "func TestGuideLastBackup("),
-		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) }, // the Job must be accepted too
+		// The deletion only ends if the namespace also accepts the pod of the backup.
+		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
 		malformed: coveredIn("test/integration/cluster/argocd_test.go",
 			"func TestGuideLastBackupThatFailsKeepsTheSite("),
 	},
-}, {
+}
+
+// This reconciler has no children. It copies the user's name from a Secret to the Site's status.
+var statusRow = row{
 	name:    "status",
 	sources: []string{"test/internal/guides/status/status.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		return (&status.SiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
+		r := &status.SiteReconciler{Client: mgr.GetClient()}
+		return r.SetupWithManager(mgr)
 	},
+
 	prerequisites: []string{loginSecret},
 	object:        site,
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("Site", name, "admin", "status", "user")
+		return f.checkField("Site", name, "status/user", "admin")
 	},
+
 	malformed: []string{
 		`{kind: Secret, metadata: {name: no-user}, stringData: {token: $marker}}`,
 		`{kind: Site, metadata: {name: bad-key}, spec: {secretName: no-user}}`,
-		`{kind: Site, metadata: {name: bad-name}, spec: {secretName: a/b}}`,
+		`{kind: Site, metadata: {name: bad-name}, spec: {secretName: a/b}}`, // not a valid name
 	},
 	insteadOfUsual: testsBySituation{
 		edit: expectEditsUndone("Site", "one", `{"status":{"user":"edited"}}`, `{"status":null}`),
 	},
-}, {
+}
+
+// This reconciler copies the user's name from the Site's Secret to a ConfigMap.
+var referencesRow = row{
 	name:    "references",
 	sources: []string{"test/internal/guides/references/references.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		return (&references.SiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
+		r := &references.SiteReconciler{Client: mgr.GetClient()}
+		return r.SetupWithManager(mgr)
 	},
+
 	prerequisites:    []string{loginSecret},
 	object:           site,
 	noReadyCondition: true,
 	children:         []child{{kind: "ConfigMap", prefix: "$name-config"}},
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("ConfigMap", name+"-config", "admin", "data", "user")
+		return f.checkField("ConfigMap", name+"-config", "data/user", "admin")
 	},
+
 	malformed: []string{
-		`{kind: Site, metadata: {name: invalid-secret}, spec: {secretName: a/b}}`,
+		`{kind: Site, metadata: {name: invalid-secret}, spec: {secretName: a/b}}`, // not a valid name
 		`{kind: Site, metadata: {name: $long}, spec: {}}`,
 	},
-}, {
+}
+
+// All Sites share the ConfigMap "routes". A finalizer removes the entry of a deleted Site.
+var finalizersRow = row{
 	name:    "finalizers",
 	sources: []string{"test/internal/guides/finalizers/finalizers.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		return (&finalizers.SiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
+		r := &finalizers.SiteReconciler{Client: mgr.GetClient()}
+		return r.SetupWithManager(mgr)
 	},
+
 	object:   site,
 	children: []child{{kind: "ConfigMap", prefix: "routes", isRetained: true}},
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("ConfigMap", "routes", "/"+name, "data", name)
+		return f.checkField("ConfigMap", "routes", "data/"+name, "/"+name)
 	},
 	checkCleanedUp: func(f *fixture, name string) error {
-		return client.IgnoreNotFound(f.checkField("ConfigMap", "routes", "", "data", name))
+		return client.IgnoreNotFound(f.checkField("ConfigMap", "routes", "data/"+name, ""))
 	},
+
 	malformed: []string{`{kind: Site, metadata: {name: no-spec}}`},
-}, {
+}
+
+// The labeller copies the label team=shop from the test's namespace to each ConfigMap.
+var labellerRow = row{
 	name:    "labeller",
 	sources: []string{"test/internal/guides/labeller.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		return (&guides.Labeller{Client: mgr.GetClient()}).SetupWithManager(mgr)
+		r := &guides.Labeller{Client: mgr.GetClient()}
+		return r.SetupWithManager(mgr)
 	},
+
 	object:           `{kind: ConfigMap, data: {key: value}}`,
 	noReadyCondition: true,
 	checkWorks: func(f *fixture, name string) error {
-		return f.checkField("ConfigMap", name, "shop", "metadata", "labels", "team")
+		return f.checkField("ConfigMap", name, "metadata/labels/team", "shop")
 	},
+
 	malformed: []string{`{kind: ConfigMap, metadata: {name: empty}, immutable: true}`},
 	insteadOfUsual: testsBySituation{
 		edit: expectEditsUndone("ConfigMap", "one", `{"metadata":{"labels":{"team":"edited"}}}`,
 			`{"metadata":{"labels":null}}`),
 	},
-}, {
-	name:          "tutorial",
-	sources:       []string{"docs/tutorial.md"},
-	build:         buildTutorial,
-	args:          []string{"$namespace"},
+}
+
+// The tutorial's operator runs a Deployment for each queue of a WorkerPool.
+var tutorialRow = row{
+	name:    "tutorial",
+	sources: []string{"docs/tutorial.md"},
+	build:   buildTutorial,
+	args:    []string{"$namespace"},
+
 	prerequisites: []string{loginSecret},
 	object: `{kind: WorkerPool,
 		spec: {image: example.com/worker, secretName: login, queues: [mail, new-orders]}}`,
 	children: []child{{kind: "Deployment", prefix: "$name-"}},
+
 	malformed: []string{
 		`{kind: WorkerPool, metadata: {name: bad-queue},
 			spec: {image: example.com/worker, secretName: login, queues: [No Name]}}`,
 		`{kind: WorkerPool, metadata: {name: bad-secret},
-			spec: {image: example.com/worker, secretName: a/b}}`,
+			spec: {image: example.com/worker, secretName: a/b}}`, // not a valid name
 	},
 	afterUsual: testsBySituation{workers: twoPoolsWantOneDeployment},
-}}
+}
 
 // The pool "one" with the queue "new-orders" and the pool "one-new" with the queue "orders" both
 // want the Deployment "one-new-orders". The second pool must not take it over.

@@ -186,13 +186,14 @@ func (f *fixture) checkReady(obj *object, field, want string) error {
 		describe(obj), conditions, field, want)
 }
 
-// checkField returns nil if an object has a value at a path.
-func (f *fixture) checkField(kind, name, want string, path ...string) error {
+// checkField returns nil if an object has the wanted value at a path such as "status/phase".
+func (f *fixture) checkField(kind, name, path, want string) error {
 	obj, err := f.read(f.objectNamed(kind, name))
 	if err != nil {
 		return err
 	}
-	return checkEqual(strings.Join(path, ".")+" of "+describe(obj), fieldText(obj, path...), want)
+	got := fieldText(obj, strings.Split(path, "/")...)
+	return checkEqual(path+" of "+describe(obj), got, want)
 }
 
 // fieldText returns the value at a path, or "" if there is none.

@@ -27,24 +27,36 @@ import (
 // sharedSecretMetadata marks a Secret as one that the copier must distribute.
 const sharedSecretMetadata = `namespace: $namespace-from, labels: {patterns.example.com/shared: "true"}`
 
-// patternRows describes the reconcilers in examples/patterns for TestSituations. Each row says how
-// to run a reconciler, which object it gets, and what it must make of it. In manifests, $name is
-// the object's name, and $marker a secret value that must not leak. The usual test of each
-// situation creates the object under the name "one". A malformed object whose name begins with
-// "bad" must get Ready=False.
-var patternRows = []row{{
+// patternRows describes the reconcilers in examples/patterns for TestSituations. A row has three
+// parts:
+//
+//   - How to run the reconciler.
+//   - A valid object, which the tests create under the name "one", and what must become of it.
+//   - Malformed objects, and tests that replace or follow the usual test of a situation, such as
+//     a manual edit or a restore. An object whose name begins with "bad" must get Ready=False.
+//
+// In manifests, $name is the object's name, and $marker a secret value that must not leak.
+var patternRows = []row{
+	scheduleRow, rotationRow, workflowRow, agentRow, gatewayRow, copierRow, remoteRow,
+}
+
+// A Backup runs a Job every midnight, and records the last run that has succeeded.
+var scheduleRow = row{
 	name:    "schedule",
 	sources: []string{"examples/patterns/backup.go"},
 	setUp: func(f *fixture, mgr ctrl.Manager) error {
 		f.clock.Step(day) // after a restore, the next run is due
-		return (&patterns.BackupReconciler{Client: mgr.GetClient(), Clock: f.clock}).SetupWithManager(mgr)
+		r := &patterns.BackupReconciler{Client: mgr.GetClient(), Clock: f.clock}
+		return r.SetupWithManager(mgr)
 	},
+
 	objectFromPage: "docs/scheduled-work.md",
 	children:       []child{{kind: "Job", prefix: "$name-", staysUnowned: true}},
 	checkWorks: func(f *fixture, name string) error {
 		midnight := f.clock.Now().UTC().Truncate(day).Format(time.RFC3339)
-		return f.checkField("Backup", name, midnight, "status", "lastSuccess")
+		return f.checkField("Backup", name, "status/lastSuccess", midnight)
 	},
+
 	malformed: []string{
 		`{kind: Backup, metadata: {name: bad-job}, spec: {hours: 24, history: 1, job: {}}}`,
 		`{kind: Backup, metadata: {name: undecodable}, spec: {hours: 24, history: 1, job: {template: text}}}`,
@@ -56,12 +68,17 @@ var patternRows = []row{{
 		restore: coveredIn("docs/scheduled-work.md",
 			"a restored Backup does not delete the Jobs from before the restore"),
 	},
-}, {
+}
+
+// A Token keeps a random value and the previous one in a Secret, and rotates them daily.
+var rotationRow = row{
 	name:    "rotation",
 	sources: []string{"examples/patterns/token.go"},
 	setUp: func(f *fixture, mgr ctrl.Manager) error {
-		return (&patterns.TokenReconciler{Client: mgr.GetClient(), Clock: f.clock}).SetupWithManager(mgr)
+		r := &patterns.TokenReconciler{Client: mgr.GetClient(), Clock: f.clock}
+		return r.SetupWithManager(mgr)
 	},
+
 	objectFromPage: "docs/rotation.md",
 	children:       []child{{kind: "Secret", prefix: "$name"}},
 	checkWorks: func(f *fixture, name string) error {
@@ -78,12 +95,17 @@ var patternRows = []row{{
 	insteadOfUsual: testsBySituation{edit: expectEditsUndone("Secret", "one",
 		`{"data":{"token":null}}`, `{"data":{"token":""}}`, `{"data":{"previous":null}}`, `{"data":null}`)},
 	afterUsual: testsBySituation{restore: rotationGoesOn},
-}, {
+}
+
+// A Restart runs a Job, and then replaces the pods of a StatefulSet one at a time.
+var workflowRow = row{
 	name:    "workflow",
 	sources: []string{"examples/patterns/restart.go"},
 	setUp: func(f *fixture, mgr ctrl.Manager) error {
-		return (&patterns.RestartReconciler{Client: mgr.GetClient(), Clock: f.clock}).SetupWithManager(mgr)
+		r := &patterns.RestartReconciler{Client: mgr.GetClient(), Clock: f.clock}
+		return r.SetupWithManager(mgr)
 	},
+
 	prerequisites: []string{`{kind: StatefulSet, metadata: {name: db},
 		spec: {replicas: 3, podManagementPolicy: Parallel,
 		updateStrategy: {type: OnDelete}, selector: {matchLabels: {app: db}},
@@ -91,6 +113,7 @@ var patternRows = []row{{
 	object: `{kind: Restart, spec: {statefulSet: db,
 		job: {template: {spec: {restartPolicy: Never, ` + containers + `}}}}}`,
 	children: []child{{kind: "Job", prefix: "$name-prepare"}},
+
 	malformed: []string{
 		`{kind: Restart, metadata: {name: bad-name}, spec: {statefulSet: a/b}}`,
 		`{kind: Restart, metadata: {name: bad-job}, spec: {statefulSet: db, job: {}}}`,
@@ -102,11 +125,15 @@ var patternRows = []row{{
 		edit: coveredIn("test/integration/patterns/restart_test.go",
 			"func TestDeletedJobRunsAgainOnlyAfterItsPod("),
 	},
-}, {
-	name:             "agent",
-	sources:          []string{"examples/patterns/agent.go"},
-	setUp:            setUpAgent,
-	options:          func(_ *fixture, options *ctrl.Options) { patterns.CacheOneNode(options, "node-1") },
+}
+
+// The agent of a node finds the local pods that a Trace selects, and reports in status.nodes.
+var agentRow = row{
+	name:    "agent",
+	sources: []string{"examples/patterns/agent.go"},
+	setUp:   setUpAgent,
+	options: func(_ *fixture, options *ctrl.Options) { patterns.CacheOneNode(options, "node-1") },
+
 	prerequisites:    []string{`{kind: Pod, metadata: {name: web, labels: {app: web}}, spec: ` + podSpec + `}`},
 	objectFromPage:   "docs/node-agents.md",
 	noReadyCondition: true,
@@ -118,20 +145,26 @@ var patternRows = []row{{
 		return checkTracedPods(f, name, 1)
 	},
 	checkCleanedUp: func(f *fixture, name string) error { return checkTracedPods(f, name, 0) },
-	malformed:      []string{`{kind: Trace, metadata: {name: invalid-label}, spec: {app: "a, b"}}`},
+
+	malformed: []string{`{kind: Trace, metadata: {name: invalid-label}, spec: {app: "a, b"}}`},
 	insteadOfUsual: testsBySituation{
 		edit: coveredIn("docs/node-agents.md", "An agent does not notice an edit of its entry"),
 	},
-}, {
-	// This row leaves Secrets uncached, where more can fail. test/integration/patterns caches them.
+}
+
+// The gateway combines all Routes into one routing table, with their certificates. This row leaves
+// Secrets uncached, where more can fail. test/integration/patterns caches them.
+var gatewayRow = row{
 	name:    "gateway",
 	sources: []string{"examples/patterns/gateway.go", "examples/patterns/route.go"},
 	setUp:   setUpGateway,
+
 	prerequisites: []string{`{kind: Secret, metadata: {name: tls}, type: kubernetes.io/tls,
 		stringData: {tls.crt: public, tls.key: $marker}}`},
 	object:         `{kind: Route, spec: {host: $name.example.com, service: web, secret: tls}}`,
 	checkWorks:     func(f *fixture, name string) error { return checkServedCertificate(f, name, "public") },
 	checkCleanedUp: func(f *fixture, name string) error { return checkServedCertificate(f, name, "") },
+
 	malformed: []string{`{kind: Route, metadata: {name: invalid-secret},
 		spec: {host: other.example.com, service: web, secret: a/b}}`},
 	insteadOfUsual: testsBySituation{
@@ -141,14 +174,18 @@ var patternRows = []row{{
 	afterUsual: testsBySituation{
 		restore: coveredIn("docs/many-to-one.md", "the Route that is restored first gets the host"),
 	},
-}, {
+}
+
+// The copier reconciles Namespaces, and copies the shared Secrets of one namespace into each.
+var copierRow = row{
 	name:    "copier",
 	sources: []string{"examples/patterns/secrets.go"},
 	setUp: func(f *fixture, mgr ctrl.Manager) error {
-		return (&patterns.SecretCopier{
+		r := &patterns.SecretCopier{
 			Client: mgr.GetClient(),
 			From:   f.namespace + "-from",
-		}).SetupWithManager(mgr)
+		}
+		return r.SetupWithManager(mgr)
 	},
 	options: func(f *fixture, options *ctrl.Options) {
 		options.Client.Cache, options.Cache.DefaultNamespaces = nil, nil
@@ -158,6 +195,7 @@ var patternRows = []row{{
 			Field: fields.OneTermEqualSelector("metadata.name", f.namespace),
 		}
 	},
+
 	prerequisites: []string{
 		`{kind: Namespace, metadata: {name: $namespace-from}}`,
 		`{kind: Secret, metadata: {name: registry, ` + sharedSecretMetadata + `}, stringData: {token: $marker}}`,
@@ -165,9 +203,10 @@ var patternRows = []row{{
 	noReadyCondition: true,
 	children:         []child{{kind: "Secret", prefix: "registry"}},
 	checkWorks: func(f *fixture, _ string) error {
-		return checkEqual("the copy", secretValue(f.mustRead(f.objectNamed("Secret", "registry")), "token"),
-			secretMarker)
+		copied := f.mustRead(f.objectNamed("Secret", "registry"))
+		return checkEqual("the copied token", secretValue(copied, "token"), secretMarker)
 	},
+
 	// The server rejects the copy, which lacks the annotation.
 	malformed: []string{
 		`{kind: ServiceAccount, metadata: {name: robot, namespace: $namespace-from}}`,
@@ -176,9 +215,11 @@ var patternRows = []row{{
 			type: kubernetes.io/service-account-token, stringData: {token: $marker}}`,
 	},
 	insteadOfUsual: testsBySituation{workers: namespacesShareNothing},
-}, {
-	// The remote cluster is the same as the operator's here. TestChildrenInAnotherCluster has two
-	// clusters.
+}
+
+// A RemoteApp has its children in the cluster whose kubeconfig is in a Secret. The remote cluster
+// is the same as the operator's here. TestChildrenInAnotherCluster has two clusters.
+var remoteRow = row{
 	name:    "remote",
 	sources: []string{"examples/patterns/remote.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
@@ -189,17 +230,19 @@ var patternRows = []row{{
 		}
 		return r.SetupWithManager(mgr)
 	},
+
 	prerequisites:  []string{`{kind: Secret, metadata: {name: spoke}, stringData: {kubeconfig: $kubeconfig}}`},
 	objectFromPage: "docs/other-clusters.md",
 	children: []child{
 		{kind: "ConfigMap", prefix: "$name-anchor", keepsEdits: true},
 		{kind: "Deployment", prefix: "$name"},
 	},
+
 	malformed: malformedRemoteApps(),
 	afterUsual: testsBySituation{
 		edit: coveredIn("examples/patterns/remote.go", "If somebody removes the anchor's label"),
 	},
-}}
+}
 
 // A restored token must be rotated when it is due, and stay available as the previous one.
 func rotationGoesOn(f *fixture) {
@@ -221,7 +264,7 @@ func rotationGoesOn(f *fixture) {
 func twoRestartsOfOneStatefulSet(f *fixture) {
 	f.createPrerequisites()
 	f.eventually("all pods are ready", func() error {
-		return f.checkField("StatefulSet", "db", "3", "status", "readyReplicas")
+		return f.checkField("StatefulSet", "db", "status/readyReplicas", "3")
 	})
 
 	// Each Restart is about to delete a different pod, as if one had been created after the other.
@@ -265,7 +308,7 @@ func twoRestartsOfOneStatefulSet(f *fixture) {
 	}
 	for _, name := range []string{"one", "two"} {
 		f.eventually(name+" ends", func() error {
-			return f.checkField("Restart", name, "Succeeded", "status", "phase")
+			return f.checkField("Restart", name, "status/phase", "Succeeded")
 		})
 	}
 }
@@ -283,7 +326,8 @@ func setUpAgent(f *fixture, mgr ctrl.Manager) error {
 		f.published.Store(trace.Name, len(pods))
 		return nil
 	}
-	return (&patterns.Agent{Client: mgr.GetClient(), Node: "node-1", SetPods: setPods}).SetupWithManager(mgr)
+	r := &patterns.Agent{Client: mgr.GetClient(), Node: "node-1", SetPods: setPods}
+	return r.SetupWithManager(mgr)
 }
 
 func checkTracedPods(f *fixture, trace string, want int) error {

@@ -225,7 +225,7 @@ func restrictNamespace(f *fixture) {
 	f.create(`{kind: ResourceQuota, metadata: {name: usual},
 		spec: {hard: {requests.cpu: 20, requests.memory: 20Gi, limits.cpu: 20, limits.memory: 20Gi}}}`)
 	f.eventually("the quota is counted", func() error {
-		return f.checkField("ResourceQuota", "usual", "0", "status", "used", "limits.cpu")
+		return f.checkField("ResourceQuota", "usual", "status/used/limits.cpu", "0")
 	})
 
 	// Wait until both are enforced: a pod that satisfies only one is rejected by the other.
