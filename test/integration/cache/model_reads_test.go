@@ -74,8 +74,8 @@ func (w *worker) read(
 }
 
 // recordServerState reads the current state of an object from the server and adds it to the model.
-// After a write of the tested client, all readers must see it, even if the response was lost. After
-// a deletion of many objects, this applies only to those that have changed.
+// After a write of the tested client (own), all readers must see it, even if the response was lost.
+// After a DeleteAllOf (many), this applies only to the objects that have changed.
 func (w *worker) recordServerState(ctx context.Context, name string, own, many bool) {
 	h := w.histories[name]
 	now, err := w.read(ctx, w.uncached, name, &corev1.ConfigMap{})

@@ -222,7 +222,7 @@ func (m *model) interrupt(t *testing.T, env *envtest.Environment, cl cluster.Clu
 	}
 }
 
-// betweenSteps calls f between steps.
+// betweenSteps calls f while no worker is in a step.
 func (m *model) betweenSteps(t *testing.T, f func() error) {
 	// This cannot deadlock: a worker sends to done without the lock.
 	m.server.Lock()

@@ -269,6 +269,7 @@ func TestWritesOfListsThatATransformHasChanged(t *testing.T) {
 	})
 }
 
+// A status update sends the whole status, so it erases the phase that the cached copy lacks.
 func TestStatusUpdateErasesWhatATransformHasRemoved(t *testing.T) {
 	widget := &Widget{}
 	c, ctx := createAndCacheTransformed(t, widget).GetClient(), t.Context()

@@ -57,6 +57,7 @@ func TestOrdinaryLife(t *testing.T) {
 	expect.Equal(t, "finalizers of the credentials", len(f.readSecret(f.credentials.Name).Finalizers), 0)
 }
 
+// The debug page shows that a reconcile has created an object, and what a reconcile waits for.
 func TestDebugPageShowsWaitsAndCreations(t *testing.T) {
 	f := newFixture(t)
 	f.createDatabase()
@@ -242,6 +243,7 @@ func TestFinalizerIsRemovedByHand(t *testing.T) {
 	f.expectAtProvider(databases{created: 1, remaining: 1})
 }
 
+// The mistake that prevents the creation of a database must not block the deletion of its object.
 func TestObjectThatNeverWorkedCanBeDeleted(t *testing.T) {
 	for name, tc := range map[string]struct {
 		misconfigure func(*fixture)

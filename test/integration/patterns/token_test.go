@@ -113,6 +113,7 @@ func TestTokenIsRotatedOnceThoughItsStatusIsLost(t *testing.T) {
 	awaitOneRotation(t, token, secret, now.Now())
 }
 
+// A Token never overwrites somebody else's Secret, and is requeued for its next rotation.
 func TestTokenSetsItsTimerAndLeavesOthersSecrets(t *testing.T) {
 	t.Parallel()
 	token, secret := createDailyToken(t)

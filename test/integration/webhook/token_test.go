@@ -29,8 +29,8 @@ import (
 
 const (
 	tokenPath = "/authenticate"
-	// cacheTTL is how long the API server caches a response. Successful responses are cached for 10
-	// s in any case.
+	// cacheTTL is how long the API server caches a response. Successful responses are cached for
+	// 10 seconds in any case.
 	cacheTTL = "1ms"
 )
 
