@@ -51,7 +51,7 @@ func TestFakeAnswersLikeTheServer(t *testing.T) {
 			t.Run(c.Name, func(t *testing.T) {
 				want, ok := kept[c.Name]
 				if !ok {
-					t.Fatal("there are no responses of the server: record them with `go -C test test ./conformance -record`")
+					t.Fatal("there are no responses of the server: record them with `go -C test test ./integration/conformance -record`")
 				}
 				for _, line := range Diff(want, Play(t, newFake(fake.AllBehaviours), c)) {
 					if !allowed(c.Name, line) {

@@ -140,15 +140,21 @@ func onlyOlderGoFails(pkgs []*packages.Package) bool {
 	for pkg := range packages.Postorder(pkgs) {
 		errs = append(errs, pkg.Errors...)
 	}
-	return slices.ContainsFunc(errs, isAboutOlderGo) && !slices.ContainsFunc(errs, isFromGoCommand)
+
+	usesNewerGo := slices.ContainsFunc(errs, isAboutOlderGo) || slices.ContainsFunc(errs, isUnreadableImport)
+	return usesNewerGo && !slices.ContainsFunc(errs, isFromGoCommand)
 }
 
 // isAboutOlderGo reports whether e only says that this command was built with an older Go than the
 // project uses. A package with such an error is still type-checked.
 func isAboutOlderGo(e packages.Error) bool {
 	return strings.Contains(e.Msg, "(application built with go") ||
-		strings.Contains(e.Msg, "internal error in importing") || // a dependency uses a new feature
 		strings.HasPrefix(e.Msg, "This application uses version go")
+}
+
+// isUnreadableImport reports whether e is about a dependency that uses a feature of a newer Go.
+func isUnreadableImport(e packages.Error) bool {
+	return strings.Contains(e.Msg, "internal error in importing")
 }
 
 func isFromGoCommand(e packages.Error) bool { return e.Kind == packages.ListError }

@@ -89,10 +89,13 @@ func (r Resource) hasGroupLike(other Resource) bool {
 		return true
 	}
 
-	// Short labels must be equal, because different APIs have names such as ecs and eks.
-	return slices.EqualFunc(strings.Split(r.Group, "."), strings.Split(other.Group, "."), func(a, b string) bool {
-		return a == b || min(len(a), len(b)) > 4 && near(a, b)
-	})
+	// Different APIs have short names that resemble each other, such as ecs and eks.
+	name, _, _ := strings.Cut(r.Group, ".")
+	otherName, _, _ := strings.Cut(other.Group, ".")
+	if len(name) <= 3 && len(otherName) <= 3 && !strings.EqualFold(name, otherName) {
+		return false
+	}
+	return near(r.Group, other.Group)
 }
 
 func (r Resource) hasPluralLike(other Resource) bool {

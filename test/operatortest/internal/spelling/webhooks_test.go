@@ -41,6 +41,7 @@ func TestRuleThatNearlyMatchesGetsASuggestion(t *testing.T) {
 		{name: "group without its domain", rule: "env/v1/policies", want: policies},
 		{name: "group with half its domain", rule: "env.example/v1/policies", want: policies},
 		{name: "typo in the group", rule: "env.exmaple.com/v1/policies", want: policies},
+		{name: "typo in a short label", rule: "env.example.con/v1/policies", want: policies},
 		{name: "namesake of a built-in kind", rule: "env/v1/jobs", want: envJobs},
 		{name: "wrong built-in group", rule: "apps/v1/pods", want: pods},
 		{name: "wrong version", rule: "env.example.com/v2/policies", want: policies},
