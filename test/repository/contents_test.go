@@ -23,11 +23,11 @@ func TestContentsListEachPageOnce(t *testing.T) {
 	_, table, _ := strings.Cut(readText(t, contents), "\n## Pages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
 	linkCount := map[string]int{}
-	for _, match := range relativeLink.FindAllStringSubmatch(table, -1) {
+	for _, match := range link.FindAllStringSubmatch(table, -1) {
 		linkCount[path.Join("docs", match[1])]++
 	}
 
-	for _, page := range manualPages(t) {
+	for _, page := range pages(t) {
 		page = filepath.ToSlash(page)
 		if page == "README.md" || page == contents {
 			continue
@@ -56,7 +56,7 @@ func TestImportPathsAgreeWithCompat(t *testing.T) {
 	}
 
 	seen := 0
-	for file, text := range readFilesWithExt(t, ".go") {
+	for file, text := range readAll(t, ".go") {
 		file = filepath.ToSlash(file)
 		if !strings.HasPrefix(file, "compat/pkg/") || path.Base(file) != "alias.go" {
 			continue

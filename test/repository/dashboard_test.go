@@ -5,6 +5,8 @@ package repository_test
 
 import (
 	"encoding/json"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,60 +14,66 @@ import (
 )
 
 var (
-	// usedMetric matches the name of a metric that Wherry exports, by its prefix.
 	usedMetric = regexp.MustCompile(`\b(?:controller_runtime|wherry|workqueue|rest_client|leader_election)_[a-z_]+`)
-	// quotedName captures the content of a Go string literal such as "reconcile_total".
 	quotedName = regexp.MustCompile(`"([a-z_]+)"`)
 )
 
 // TestDashboardMetrics checks that the metrics named in the dashboard, in the alerts
 // and in the page about debugging exist.
 func TestDashboardMetrics(t *testing.T) {
-	dashboard := readText(t, "docs/dashboard.json")
-	if !json.Valid([]byte(dashboard)) {
+	dashboard, err := os.ReadFile("docs/dashboard.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !json.Valid(dashboard) {
 		t.Error("docs/dashboard.json is not valid JSON")
 	}
-	docs := dashboard + readText(t, "docs/debugging.md") + readText(t, "docs/alerts.yaml")
-	literals := stringLiteralsIn(t, "cache", "controller", "manager", "webhook")
-
-	used := usedMetric.FindAllString(docs, -1)
+	page, err := os.ReadFile("docs/debugging.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	alerts, err := os.ReadFile("docs/alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inSource := map[string]bool{} // names in quotes; some metrics are declared without their prefix
+	for _, folder := range []string{"cache", "controller", "manager", "webhook"} {
+		err := filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			source, err := os.ReadFile(path)
+			for _, m := range quotedName.FindAllSubmatch(source, -1) {
+				inSource[string(m[1])] = true
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	used := usedMetric.FindAllString(string(dashboard)+string(page)+string(alerts), -1)
 	for _, name := range used {
-		name = strings.TrimSuffix(name, "_bucket") // Prometheus adds this to a histogram's name
-		if !isDeclaredMetric(name, literals) {
+		name = strings.TrimSuffix(name, "_bucket")
+		declared := inSource[name]
+		for _, prefix := range []string{"controller_runtime_", "wherry_cache_", "workqueue_"} {
+			declared = declared || strings.HasPrefix(name, prefix) && inSource[strings.TrimPrefix(name, prefix)]
+		}
+		if !declared {
 			t.Errorf("the metric %s does not exist", name)
 		}
 	}
-	checkFoundAtLeast(t, "metrics", len(used), 20)
-}
-
-// stringLiteralsIn returns the snake_case string literals in the non-test code below dirs.
-func stringLiteralsIn(t *testing.T, dirs ...string) map[string]bool {
-	literals := map[string]bool{}
-	for path, source := range readFilesWithExt(t, ".go") {
-		if !withinAny(filepath.ToSlash(path), dirs) || strings.HasSuffix(path, "_test.go") {
-			continue
-		}
-		for _, match := range quotedName.FindAllStringSubmatch(source, -1) {
-			literals[match[1]] = true
-		}
+	if len(used) < 20 {
+		t.Errorf("found only %d metrics", len(used))
 	}
-	return literals
 }
 
-// isDeclaredMetric reports whether name is among the literals. Some metrics are declared without
-// their prefix.
-func isDeclaredMetric(name string, literals map[string]bool) bool {
-	for _, prefix := range []string{"controller_runtime_", "wherry_cache_", "workqueue_"} {
-		if rest, ok := strings.CutPrefix(name, prefix); ok && literals[rest] {
-			return true
-		}
-	}
-	return literals[name]
-}
-
-// API servers and kubelets export some of the same metrics as operators. The dashboard must filter
-// them out even when the user selects "All" jobs and controllers.
+// TestDashboardShowsOnlyOperators checks the queries for metrics that API servers and kubelets have too. The job "All" matches those.
 func TestDashboardShowsOnlyOperators(t *testing.T) {
+	text, err := os.ReadFile("docs/dashboard.json")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var dashboard struct {
 		Templating struct {
 			List []struct{ Name, AllValue string }
@@ -75,34 +83,30 @@ func TestDashboardShowsOnlyOperators(t *testing.T) {
 			Targets []struct{ Expr string }
 		}
 	}
-	if err := json.Unmarshal([]byte(readText(t, "docs/dashboard.json")), &dashboard); err != nil {
+	err = json.Unmarshal(text, &dashboard)
+	if err != nil {
 		t.Fatal(err)
 	}
-
-	// The queues of Kubernetes have no controller label, so "All" must not match an empty value.
 	for _, variable := range dashboard.Templating.List {
-		if variable.Name != "controller" {
-			continue
-		}
-		if regexp.MustCompile("^(" + variable.AllValue + ")$").MatchString("") {
-			t.Errorf("the controller pattern %q also matches the queues of Kubernetes", variable.AllValue)
+		if variable.Name == "controller" && regexp.MustCompile("^("+variable.AllValue+")$").MatchString("") {
+			t.Errorf("the controller %q also matches the queues of Kubernetes, which lack that label", variable.AllValue)
 		}
 	}
-
-	// A query for a shared metric must filter by controller, or join with an operator's metric.
-	sharedMetric := regexp.MustCompile(`\b(go|process|rest_client|leader_election|workqueue)_`)
-	operatorFilter := regexp.MustCompile(`controller=~"\$controller"| and on \(job, instance\) .*controller_runtime_`)
+	shared := regexp.MustCompile(`\b(go|process|rest_client|leader_election|workqueue)_`)
+	narrowed := regexp.MustCompile(`controller=~"\$controller"| and on \(job, instance\) .*controller_runtime_`)
 	checked := 0
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
-			if !sharedMetric.MatchString(target.Expr) {
+			if !shared.MatchString(target.Expr) {
 				continue
 			}
 			checked++
-			if !operatorFilter.MatchString(target.Expr) {
+			if !narrowed.MatchString(target.Expr) {
 				t.Errorf("the panel %s also shows other programs: %s", panel.Title, target.Expr)
 			}
 		}
 	}
-	checkFoundAtLeast(t, "queries for shared metrics", checked, 5)
+	if checked < 5 {
+		t.Errorf("found only %d queries", checked)
+	}
 }

@@ -4,6 +4,8 @@
 package repository_test
 
 import (
+	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -11,38 +13,49 @@ import (
 )
 
 var (
-	// citedTest captures the name of a test that Markdown text has in backquotes.
-	citedTest = regexp.MustCompile("`((?:Test|Fuzz)[A-Za-z0-9]+)`")
-	// declaredTest captures the name in the declaration of a test or fuzz test.
+	namedTest    = regexp.MustCompile("`((?:Test|Fuzz)[A-Za-z0-9]+)`")
 	declaredTest = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9]+)\(\w+ \*testing\.[TF]\)`)
 )
 
-// Design notes cite tests as evidence. Each cited test must exist, and the notes of each layer must
-// cite at least one.
+// TestDesignsNameTests checks that the tests named in DESIGN.md files exist.
 func TestDesignsNameTests(t *testing.T) {
-	declared := map[string]bool{}
-	for path, source := range readFilesWithExt(t, ".go") {
-		if !strings.HasSuffix(path, "_test.go") {
-			continue
+	named, declared := map[string][]string{}, map[string]bool{} // named is by path of the DESIGN.md
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != "." || d.Name() == "bin"):
+			return fs.SkipDir
+		case d.Name() != "DESIGN.md" && !strings.HasSuffix(path, "_test.go"):
+			return nil
 		}
-		for _, match := range declaredTest.FindAllStringSubmatch(source, -1) {
-			declared[match[1]] = true
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
 		}
+		if d.Name() == "DESIGN.md" {
+			for _, m := range namedTest.FindAllSubmatch(text, -1) {
+				named[path] = append(named[path], string(m[1]))
+			}
+			return nil
+		}
+		for _, m := range declaredTest.FindAllSubmatch(text, -1) {
+			declared[string(m[1])] = true
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-
-	for path, text := range readFilesWithExt(t, ".md") {
-		if filepath.Base(path) != "DESIGN.md" {
-			continue
-		}
-		for _, match := range citedTest.FindAllStringSubmatch(text, -1) {
-			if name := match[1]; !declared[name] {
+	for path, names := range named {
+		for _, name := range names {
+			if !declared[name] {
 				t.Errorf("%s names %s, which does not exist", path, name)
 			}
 		}
 	}
-
 	for _, layer := range layers {
-		if !citedTest.MatchString(readText(t, filepath.Join(layer, "DESIGN.md"))) {
+		if len(named[filepath.Join(layer, "DESIGN.md")]) == 0 {
 			t.Errorf("found no test name in %s/DESIGN.md", layer)
 		}
 	}

@@ -48,14 +48,14 @@ var causes = []cause{
 }
 
 // isLinkedBy reports whether importing p links the cause, directly or through a dependency.
-func (c cause) isLinkedBy(p listedPackage) bool {
+func (c cause) isLinkedBy(p pkg) bool {
 	return p.ImportPath == c.path || slices.Contains(p.Deps, c.path)
 }
 
 // publicPackages returns the packages of the root module that are neither internal nor examples.
-func publicPackages(t *testing.T) []listedPackage {
-	return slices.DeleteFunc(slices.Clone(rootPackages(t)), func(p listedPackage) bool {
-		return slices.Contains(strings.Split(p.relPath(), "/"), "internal") || within(p.relPath(), "examples")
+func publicPackages(t *testing.T) []pkg {
+	return slices.DeleteFunc(slices.Clone(packages(t)), func(p pkg) bool {
+		return slices.Contains(strings.Split(p.rel(), "/"), "internal") || within(p.rel(), "examples")
 	})
 }
 
@@ -71,7 +71,7 @@ func TestEffectsOfEachPackage(t *testing.T) {
 			}
 		}
 		if len(names) > 0 {
-			got.WriteString("./" + p.relPath() + ": " + strings.Join(names, " ") + "\n")
+			got.WriteString("./" + p.rel() + ": " + strings.Join(names, " ") + "\n")
 		}
 	}
 

@@ -6,11 +6,8 @@
 package repository_test
 
 import (
-	"io/fs"
 	"log"
 	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -30,30 +27,6 @@ func readText(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(text)
-}
-
-// readFilesWithExt returns the content of each file in the repository that has this extension, by
-// path. It includes test data, but skips hidden directories and build output.
-func readFilesWithExt(t *testing.T, ext string) map[string]string {
-	t.Helper()
-	files := map[string]string{}
-	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		hidden := strings.HasPrefix(entry.Name(), ".") && path != "."
-		if entry.IsDir() && (hidden || entry.Name() == "bin") {
-			return fs.SkipDir
-		}
-		if filepath.Ext(path) == ext {
-			files[path] = readText(t, path)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files
 }
 
 // checkFoundAtLeast keeps a test from passing only because its search has stopped finding anything.

@@ -253,15 +253,15 @@ func typeCheckLibrary(t *testing.T) (all []checkedPackage) {
 	c := &checker{
 		fset:     token.NewFileSet(),
 		standard: importer.Default(),
-		listed:   map[string]listedPackage{},
+		listed:   map[string]pkg{},
 		checked:  map[string]checkedPackage{},
 	}
-	for _, p := range rootPackages(t) {
+	for _, p := range packages(t) {
 		c.listed[p.ImportPath] = p
 	}
 
 	for path, p := range c.listed {
-		if within(p.relPath(), "examples") {
+		if within(p.rel(), "examples") {
 			continue
 		}
 		_, err := c.Import(path)
@@ -278,7 +278,7 @@ func typeCheckLibrary(t *testing.T) (all []checkedPackage) {
 type checker struct {
 	fset     *token.FileSet
 	standard types.Importer            // loads sync and sync/atomic
-	listed   map[string]listedPackage  // the root module's packages, by import path
+	listed   map[string]pkg            // the root module's packages, by import path
 	checked  map[string]checkedPackage // the results so far, by import path
 }
 

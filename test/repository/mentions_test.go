@@ -39,7 +39,7 @@ func checkMentions(t *testing.T, where, text string) int {
 func TestPagesThatTheCodeNamesExist(t *testing.T) {
 	seen := 0
 	for _, ext := range userFacingExts {
-		for path, text := range readFilesWithExt(t, ext) {
+		for path, text := range readAll(t, ext) {
 			if !strings.HasSuffix(path, "_test.go") {
 				seen += checkMentions(t, path, text)
 			}

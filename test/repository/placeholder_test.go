@@ -36,7 +36,7 @@ func placeholderLinks(source string) (links []string) {
 
 // Documentation tools turn a URL in a Go comment into a link, so none may lead to the placeholder.
 func TestCommentsDoNotLinkToThePlaceholder(t *testing.T) {
-	files := readFilesWithExt(t, ".go")
+	files := readAll(t, ".go")
 	for path, text := range files {
 		for _, url := range placeholderLinks(text) {
 			t.Errorf(`%s links to %s: name the file instead, as in "docs/cache.md in Wherry's repository"`, path, url)
@@ -103,7 +103,7 @@ func placeholderLines(text string) (found []string) {
 // No page, template, script or message may link to the placeholder or download from it.
 func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 	for _, ext := range []string{".md", ".txtar", ".txt", ".sh", ".go"} {
-		files := readFilesWithExt(t, ext)
+		files := readAll(t, ext)
 		if len(files) == 0 {
 			t.Errorf("found no %s files", ext)
 		}

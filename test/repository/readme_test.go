@@ -6,16 +6,16 @@ package repository_test
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
 
-// manualPages returns the paths of the pages in docs, and of the READMEs that show Go code.
-func manualPages(t *testing.T) []string {
+// pages returns the paths of the pages in docs, and of the READMEs that show Go code.
+func pages(t *testing.T) []string {
 	t.Helper()
 	docs, err := filepath.Glob("docs/*.md")
 	if err != nil || len(docs) == 0 {
@@ -24,24 +24,22 @@ func manualPages(t *testing.T) []string {
 	return append(docs, "README.md", "examples/replicaset/README.md")
 }
 
-// goSnippets returns the Go blocks of a page.
-func goSnippets(page string) (blocks []string) {
-	for {
-		_, afterFence, found := strings.Cut(page, "\n```go\n")
+// snippets returns the Go blocks of a page.
+func snippets(page string) (blocks []string) {
+	for rest := page; ; {
+		_, after, found := strings.Cut(rest, "\n```go\n")
 		if !found {
 			return blocks
 		}
-
-		block, rest, _ := strings.Cut(afterFence, "\n```")
-		blocks = append(blocks, block)
-		page = rest
+		block, left, _ := strings.Cut(after, "\n```")
+		blocks, rest = append(blocks, block), left
 	}
 }
 
 // normalize removes indentation and blank lines, so that a snippet matches code at any indentation.
 func normalize(text string) string {
 	var b strings.Builder
-	b.WriteByte('\n') // so that a snippet matches only from the start of a line
+	b.WriteByte('\n')
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" {
 			b.WriteString(line + "\n")
@@ -50,40 +48,70 @@ func normalize(text string) string {
 	return b.String()
 }
 
-// Each Go snippet in the manual must be copied from a Go file of the repository, so that it cannot
-// go out of date unnoticed.
-func TestSnippetsCompile(t *testing.T) {
-	var sources []string
-	for _, source := range readFilesWithExt(t, ".go") {
-		sources = append(sources, normalize(source))
+// sources returns the normalized Go files of all modules, including test data.
+func sources(t *testing.T) []string {
+	t.Helper()
+	var all []string
+	for _, text := range readAll(t, ".go") {
+		all = append(all, normalize(text))
 	}
+	return all
+}
 
+// readAll returns the files of all modules that have this extension, by path.
+func readAll(t *testing.T, ext string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != "." || d.Name() == "bin") {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) != ext {
+			return nil
+		}
+		b, err := os.ReadFile(path)
+		all[path] = string(b)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// TestSnippetsCompile checks that each Go snippet in the pages is part of a Go file in the repository.
+func TestSnippetsCompile(t *testing.T) {
+	code := sources(t)
 	seen := 0
-	for _, page := range manualPages(t) {
-		for _, snippet := range goSnippets(readText(t, page)) {
+	for _, page := range pages(t) {
+		b, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range snippets(string(b)) {
 			seen++
-			want := normalize(snippet)
-			hasSnippet := func(source string) bool { return strings.Contains(source, want) }
-			if !slices.ContainsFunc(sources, hasSnippet) {
-				t.Errorf("%s: no Go file contains these lines:\n%s", page, snippet)
+			found := false
+			for _, c := range code {
+				found = found || strings.Contains(c, normalize(s))
+			}
+			if !found {
+				t.Errorf("%s: no Go file contains these lines:\n%s", page, s)
 			}
 		}
 	}
-	checkFoundAtLeast(t, "snippets", seen, 5)
+	if seen < 5 {
+		t.Errorf("found only %d snippets", seen)
+	}
 }
 
 var (
-	// relativeLink captures the path and the anchor of a Markdown link without a URL scheme.
-	relativeLink = regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)]+))?\)`)
-	fencedCode   = regexp.MustCompile("(?s)```.*?```")
-	heading      = regexp.MustCompile(`(?m)^#+ (.+)$`)
-	notInAnchor  = regexp.MustCompile(`[^a-z0-9_ -]`)
+	link        = regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)]+))?\)`) // not with a scheme
+	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	notInAnchor = regexp.MustCompile(`[^a-z0-9_ -]`)
 )
-
-// anchorOf returns the anchor that GitHub gives a heading.
-func anchorOf(title string) string {
-	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
-}
 
 // checkLink returns an error if the file, or the heading with this anchor in it, does not exist.
 func checkLink(file, anchor string) error {
@@ -91,32 +119,31 @@ func checkLink(file, anchor string) error {
 		_, err := os.Stat(file)
 		return err
 	}
-
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	for _, match := range heading.FindAllStringSubmatch(string(text), -1) {
-		if anchorOf(match[1]) == anchor {
+	for _, m := range heading.FindAllStringSubmatch(string(text), -1) {
+		if strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor {
 			return nil
 		}
 	}
 	return fmt.Errorf("%s has no heading for #%s", file, anchor)
 }
 
-// Every relative link in a Markdown file must lead to an existing file and heading.
+// TestLinks checks that the files and headings exist that any Markdown file links to.
 func TestLinks(t *testing.T) {
 	seen := 0
-	for page, text := range readFilesWithExt(t, ".md") {
-		prose := fencedCode.ReplaceAllString(text, "") // a generic call, f[T](x), looks like a link
-		for _, match := range relativeLink.FindAllStringSubmatch(prose, -1) {
+	for page, text := range readAll(t, ".md") {
+		prose := regexp.MustCompile("(?s)```.*?```").ReplaceAllString(text, "") // a call of a generic function looks like a link
+		for _, m := range link.FindAllStringSubmatch(prose, -1) {
 			seen++
-			target := cmp.Or(match[1], filepath.Base(page)) // no path means the same page
-			anchor := match[2]
-			if err := checkLink(filepath.Join(filepath.Dir(page), target), anchor); err != nil {
+			if err := checkLink(filepath.Join(filepath.Dir(page), cmp.Or(m[1], filepath.Base(page))), m[2]); err != nil {
 				t.Errorf("%s: %v", page, err)
 			}
 		}
 	}
-	checkFoundAtLeast(t, "links", seen, 5)
+	if seen < 5 {
+		t.Errorf("found only %d links", seen)
+	}
 }

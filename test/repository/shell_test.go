@@ -98,7 +98,7 @@ func pastedFrom(page string) (pasted []string) {
 func TestShellBlocksWorkInZsh(t *testing.T) {
 	for _, ext := range []string{".md", ".txtar", ".txt"} {
 		seen := 0
-		for path, text := range readFilesWithExt(t, ext) {
+		for path, text := range readAll(t, ext) {
 			// Files named base-* hold the templates of earlier releases, which cannot change.
 			if strings.Contains(path, "testdata") || strings.HasPrefix(filepath.Base(path), "base-") {
 				continue

@@ -4,13 +4,13 @@
 package repository_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,18 +23,15 @@ import (
 // module is the module path, as in go.mod.
 const module = "github.com/wherry-dev/wherry"
 
-// layers are the top-level folders, lowest first. A package imports only packages in its own folder
-// or in lower layers.
+// layers are the top-level folders, lowest first. A package imports only packages in its own folder or in lower layers.
 var layers = []string{"client", "cache", "cluster", "webhook", "manager", "controller"}
 
-// isLeaf reports whether a package may be imported from every layer. A leaf imports only
-// client/log.
-func isLeaf(relPath string) bool {
-	return relPath == "manager/metrics" || relPath == "manager/healthz" || within(relPath, "internal")
+// isLeaf reports whether a package may be imported from every layer. A leaf imports only client/log.
+func isLeaf(rel string) bool {
+	return rel == "manager/metrics" || rel == "manager/healthz" || within(rel, "internal")
 }
 
-// testPackages are helpers for tests, and adapters. They may import everything, and only tests
-// import them.
+// testPackages are helpers for tests, and adapters. They may import everything, and only tests import them.
 var testPackages = []string{
 	"client/fake",
 	"client/servertest",
@@ -45,9 +42,8 @@ var testPackages = []string{
 	"manager/leaderelection/resourcelock",
 }
 
-// bannedPackages are packages that would add about 10 MB to every program, because they link all
-// API groups of Kubernetes.
-var bannedPackages = []string{
+// banned are packages that would add about 10 MB to every program, because they link all API groups of Kubernetes.
+var banned = []string{
 	"k8s.io/client-go/kubernetes",
 	"k8s.io/client-go/discovery",
 	"k8s.io/client-go/restmapper",
@@ -58,8 +54,8 @@ var bannedPackages = []string{
 	"k8s.io/apiserver",
 }
 
-// allowedModules lists the modules that the root module may require directly, with the reason.
-var allowedModules = map[string]string{
+// allowed lists the modules that the root module may require directly, with the reason.
+var allowed = map[string]string{
 	"k8s.io/client-go":                     "rest, informers, workqueue interfaces",
 	"k8s.io/apimachinery":                  "objects, schemes, errors",
 	"k8s.io/api":                           "the API types themselves",
@@ -85,8 +81,8 @@ var allowedModules = map[string]string{
 	"go.uber.org/goleak":                   "tests only",
 }
 
-// listedPackage contains the fields used from go list's description of a package.
-type listedPackage struct {
+// pkg contains the fields used from go list's description of a package.
+type pkg struct {
 	ImportPath string
 	Name       string
 	Dir        string
@@ -95,13 +91,11 @@ type listedPackage struct {
 	GoFiles    []string
 }
 
-// relPath returns the package's path relative to the module, "" for the root package.
-func (p listedPackage) relPath() string {
-	return strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")
-}
+// rel returns the package's path relative to the module, "" for the root package.
+func (p pkg) rel() string { return strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/") }
 
 // listPackages returns the packages of the root module.
-var listPackages = sync.OnceValues(func() ([]listedPackage, error) {
+var listPackages = sync.OnceValues(func() ([]pkg, error) {
 	cmd := exec.Command("go", "list", "-json=ImportPath,Name,Dir,Imports,Deps,GoFiles", "./...")
 	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=readonly")
 	cmd.Stderr = os.Stderr
@@ -109,12 +103,10 @@ var listPackages = sync.OnceValues(func() ([]listedPackage, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	var all []listedPackage
-	decoder := json.NewDecoder(bytes.NewReader(out))
-	for {
-		var p listedPackage
-		if err := decoder.Decode(&p); errors.Is(err, io.EOF) {
+	var all []pkg
+	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
+		var p pkg
+		if err := d.Decode(&p); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
 			return nil, err
@@ -123,8 +115,7 @@ var listPackages = sync.OnceValues(func() ([]listedPackage, error) {
 	}
 })
 
-// rootPackages returns the packages of the root module, or stops the test.
-func rootPackages(t *testing.T) []listedPackage {
+func packages(t *testing.T) []pkg {
 	t.Helper()
 	all, err := listPackages()
 	if err != nil {
@@ -143,10 +134,9 @@ func withinAny(path string, folders []string) bool {
 	return slices.ContainsFunc(folders, func(f string) bool { return within(path, f) })
 }
 
-// layerOf returns the index of a package's layer. It is -1 for the root package and examples, which
-// may import every layer.
-func layerOf(relPath string) int {
-	return slices.IndexFunc(layers, func(f string) bool { return within(relPath, f) })
+// layerOf returns the index of a package's layer. It is -1 for the root package and examples, which may import every layer.
+func layerOf(rel string) int {
+	return slices.IndexFunc(layers, func(f string) bool { return within(rel, f) })
 }
 
 // importError returns why a package of this module must not import another one, or "" if it may.
@@ -171,146 +161,141 @@ func importError(from, to string) string {
 	return ""
 }
 
-// Imports within the root module must follow the order of the layers.
 func TestImports(t *testing.T) {
-	for _, p := range rootPackages(t) {
-		for _, imported := range p.Imports {
-			if !within(imported, module) {
+	for _, p := range packages(t) {
+		for _, i := range p.Imports {
+			if !within(i, module) {
 				continue
 			}
-			to := strings.TrimPrefix(strings.TrimPrefix(imported, module), "/")
-			if reason := importError(p.relPath(), to); reason != "" {
-				t.Errorf("%s imports %s, which %s", p.relPath(), to, reason)
+			to := strings.TrimPrefix(strings.TrimPrefix(i, module), "/")
+			if wrong := importError(p.rel(), to); wrong != "" {
+				t.Errorf("%s imports %s, which %s", p.rel(), to, wrong)
 			}
 		}
 	}
 }
 
-// These examples show the rules that TestImports enforces.
 func TestImportError(t *testing.T) {
-	const rootPackage = ""
-	for _, test := range []struct {
-		from, to    string
-		wantAllowed bool
+	for _, c := range []struct {
+		from, to string
+		ok       bool
 	}{
-		// A layer may import itself and lower layers.
-		{from: "cache", to: "client", wantAllowed: true},
-		{from: "client", to: "cache", wantAllowed: false},
-		{from: "manager", to: "controller", wantAllowed: false},
-		{from: "controller", to: "manager", wantAllowed: true},
-		{from: "manager", to: "manager/signals", wantAllowed: true},
-		// manager/metrics is a leaf.
-		{from: "client", to: "manager/metrics", wantAllowed: true},
-		{from: "manager/metrics", to: "client/log", wantAllowed: true},
-		{from: "manager/metrics", to: "client", wantAllowed: false},
-		// Only test helpers may import test helpers.
-		{from: "controller/source", to: "cache/informertest", wantAllowed: false},
-		{from: "cache/informertest", to: "controller/controllertest", wantAllowed: true},
-		// The root package and the examples are above all layers.
-		{from: rootPackage, to: "controller", wantAllowed: true},
-		{from: "examples/replicaset", to: rootPackage, wantAllowed: true},
-		{from: "cache", to: rootPackage, wantAllowed: false},
+		{"cache", "client", true},
+		{"client", "cache", false},
+		{"manager", "controller", false},
+		{"controller", "manager", true},
+		{"client", "manager/metrics", true},
+		{"manager/metrics", "client/log", true},
+		{"manager/metrics", "client", false},
+		{"manager", "manager/signals", true},
+		{"controller/source", "cache/informertest", false},
+		{"cache/informertest", "controller/controllertest", true},
+		{"", "controller", true},
+		{"examples/replicaset", "", true},
+		{"cache", "", false},
 	} {
-		reason := importError(test.from, test.to)
-		if allowed := reason == ""; allowed != test.wantAllowed {
-			t.Errorf("%q imports %q: got %q, want allowed=%v", test.from, test.to, reason, test.wantAllowed)
+		if got := importError(c.from, c.to); (got == "") != c.ok {
+			t.Errorf("%q imports %q: got %q, want allowed=%v", c.from, c.to, got, c.ok)
 		}
 	}
 }
 
-// Only test helpers may depend on bannedPackages, even indirectly.
 func TestBannedPackages(t *testing.T) {
-	for _, p := range rootPackages(t) {
-		if withinAny(p.relPath(), testPackages) {
+	for _, p := range packages(t) {
+		if withinAny(p.rel(), testPackages) {
 			continue
 		}
-		for _, dependency := range p.Deps {
-			if withinAny(dependency, bannedPackages) {
-				t.Errorf("%s links %s, which links all API groups of Kubernetes", p.ImportPath, dependency)
+		for _, d := range p.Deps {
+			if withinAny(d, banned) {
+				t.Errorf("%s links %s, which links all API groups of Kubernetes", p.ImportPath, d)
 			}
 		}
 	}
 }
 
-// Users inherit every dependency of the root module, so each needs a reason in allowedModules.
 func TestDirectRequirements(t *testing.T) {
-	goMod := readText(t, "go.mod")
+	b, err := os.ReadFile("go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
 	seen := 0
-	for line := range strings.Lines(goMod) {
-		fields := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "require "))
-		isRequirement := len(fields) >= 2 && strings.HasPrefix(fields[1], "v") // PATH VERSION
-		if !isRequirement || strings.Contains(line, "// indirect") {
+	for line := range strings.Lines(string(b)) {
+		f := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "require "))
+		if len(f) < 2 || !strings.HasPrefix(f[1], "v") || strings.Contains(line, "// indirect") {
 			continue
 		}
 		seen++
-		if _, ok := allowedModules[fields[0]]; !ok {
-			t.Errorf("go.mod requires %s: add it to allowedModules with a reason, or remove it", fields[0])
+		if _, ok := allowed[f[0]]; !ok {
+			t.Errorf("go.mod requires %s: add it to the list of allowed modules with a reason, or remove it", f[0])
 		}
 	}
-
 	if seen == 0 {
 		t.Fatal("found no direct requirement in go.mod")
 	}
-	if strings.Contains(goMod, "\nreplace ") {
+	if strings.Contains(string(b), "\nreplace ") {
 		t.Error("the root go.mod has a replace directive, which has no effect in programs that import this module")
 	}
 }
 
-// Each library package must have a doc.go.
 func TestPackagesHaveDocs(t *testing.T) {
-	for _, p := range rootPackages(t) {
+	for _, p := range packages(t) {
 		if p.Name != "main" && len(p.GoFiles) > 0 && !slices.Contains(p.GoFiles, "doc.go") {
 			t.Errorf("package %s has no doc.go", p.ImportPath)
 		}
 	}
 }
 
-const licenseHeader = "// SPDX-FileCopyrightText: The Wherry Authors\n// SPDX-License-Identifier: Apache-2.0\n"
+const spdx = "// SPDX-FileCopyrightText: The Wherry Authors\n// SPDX-License-Identifier: Apache-2.0\n"
 
 // maxFunctionLines is the most lines of code that a function may have.
 const maxFunctionLines = 70
 
-// TestSourceFiles checks the licence header and the length of functions in all modules. Tests may
-// have longer functions.
+// TestSourceFiles checks the licence header and the length of functions in all modules. Tests may have longer functions.
 func TestSourceFiles(t *testing.T) {
-	for path, source := range readFilesWithExt(t, ".go") {
-		isTestData := slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "testdata")
-		if isTestData || strings.HasPrefix(filepath.Base(path), "zz_generated") {
-			continue
+	fset := token.NewFileSet()
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
 		}
-
-		if !strings.HasPrefix(source, licenseHeader) {
+		if d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != "." || d.Name() == "testdata" || d.Name() == "bin") {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) != ".go" || strings.HasPrefix(d.Name(), "zz_generated") {
+			return nil
+		}
+		src, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		if !strings.HasPrefix(string(src), spdx) {
 			t.Errorf("%s does not start with the two SPDX lines", path)
 		}
-		if !strings.HasSuffix(path, "_test.go") {
-			checkFunctionLengths(t, path, source)
+		if strings.HasSuffix(path, "_test.go") {
+			return nil
 		}
-	}
-}
-
-// checkFunctionLengths reports each function of a Go file that exceeds maxFunctionLines.
-func checkFunctionLengths(t *testing.T, path, source string) {
-	fset := token.NewFileSet()
-	file, err := parser.ParseFile(fset, path, source, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(fset, path, src, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		for _, decl := range file.Decls {
+			f, ok := decl.(*ast.FuncDecl)
+			if !ok || f.Body == nil {
+				continue
+			}
+			if n := linesOfCode(src[fset.Position(f.Pos()).Offset:fset.Position(f.End()).Offset]); n > maxFunctionLines {
+				t.Errorf("%s: %s has %d lines of code, the limit is %d", path, f.Name.Name, n, maxFunctionLines)
+			}
+		}
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
-	}
-
-	for _, decl := range file.Decls {
-		f, ok := decl.(*ast.FuncDecl)
-		if !ok || f.Body == nil {
-			continue
-		}
-		start, end := fset.Position(f.Pos()).Offset, fset.Position(f.End()).Offset
-		if n := linesOfCode(source[start:end]); n > maxFunctionLines {
-			t.Errorf("%s: %s has %d lines of code, the limit is %d", path, f.Name.Name, n, maxFunctionLines)
-		}
 	}
 }
 
 // linesOfCode counts the lines that are neither blank nor only a // comment.
-func linesOfCode(source string) (n int) {
-	for line := range strings.Lines(source) {
+func linesOfCode(src []byte) (n int) {
+	for line := range strings.Lines(string(src)) {
 		line = strings.TrimSpace(line)
 		if line != "" && !strings.HasPrefix(line, "//") {
 			n++

@@ -4,62 +4,53 @@
 package cache_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// TestListAfterDeleteAllOf checks that lists after a DeleteAllOf show exactly the remaining
-// objects, in every form, before and after the events of the deletion arrive.
+// TestListAfterDeleteAllOf checks that lists after a DeleteAllOf show exactly the remaining objects, in every form, before and
+// after the events of the deletion arrive.
 func TestListAfterDeleteAllOf(t *testing.T) {
-	for _, form := range allFormsOf(configMapKind, widgetKind) {
-		t.Run(form.String(), func(t *testing.T) { testListAfterDeleteAllOf(t, form) })
-	}
-}
-
-func testListAfterDeleteAllOf(t *testing.T, form kindForm) {
-	cfg, watches := withFaults(config)
-	c := startCluster(t, cfg).GetClient()
-	ns, otherNS := createNamespace(t), createNamespace(t)
-	inNS, selected := client.InNamespace(ns), client.MatchingLabels{"selected": "yes"}
-	expectElements(t, "at the beginning", form.listKeys(t, c, inNS))
-
-	// In later rounds, only "deleted" is created again, and "finalized" is already being deleted.
-	for range 3 {
-		finalized := form.typedObject(ns, "finalized", "selected", "yes")
-		finalized.SetFinalizers([]string{finalizer})
-		for _, obj := range []client.Object{
-			form.typedObject(ns, "deleted", "selected", "yes"),
-			finalized,
-			form.typedObject(ns, "unselected", "selected", "no"),
-			form.typedObject(otherNS, "elsewhere", "selected", "yes"),
-		} {
-			must(t, client.IgnoreAlreadyExists(c.Create(t.Context(), obj)))
-		}
-
-		watches.hold()
-		must(t, c.DeleteAllOf(t.Context(), form.empty(), inNS, selected))
-
-		// The cache gets no events during the first half of the reads.
-		const reads = 40
-		for i := range reads {
-			if i == reads/2 {
-				watches.release()
+	for _, s := range shapes(configMapKind, widgetKind) {
+		t.Run(s.String(), func(t *testing.T) {
+			held, watches := heldWatches(config)
+			c := start(t, held).GetClient()
+			a, b := namespace(t), namespace(t)
+			want(t, "at the beginning", s.listed(t, c, client.InNamespace(a)))
+			for range 3 {
+				k2 := s.whole(a, "k2", "l", "1")
+				k2.SetFinalizers([]string{finalizer})
+				for _, obj := range []client.Object{s.whole(a, "k1", "l", "1"), k2, s.whole(a, "k3", "l", "2"), s.whole(b, "k4", "l", "1")} {
+					if err := c.Create(t.Context(), obj); err != nil && !apierrors.IsAlreadyExists(err) {
+						t.Fatal(err)
+					}
+				}
+				watches.hold()
+				must(t, c.DeleteAllOf(t.Context(), s.object("", ""), client.InNamespace(a), client.MatchingLabels{"l": "1"}))
+				for i := range 40 {
+					if i == 20 {
+						watches.release()
+					}
+					want(t, "in the namespace", s.listed(t, c, client.InNamespace(a)), a+"/k2!", a+"/k3")
+					want(t, "by label", s.listed(t, c, client.InNamespace(a), client.MatchingLabels{"l": "1"}), a+"/k2!")
+					want(t, "in the other", s.listed(t, c, client.InNamespace(b)), b+"/k4")
+					if s.exists(t, c, a, "k1") || !s.exists(t, c, a, "k2") {
+						t.Error("the list contains k1, or lacks k2")
+					}
+					if t.Failed() {
+						return
+					}
+					time.Sleep(time.Millisecond) // the events of the deletion arrive between two reads
+				}
+				if !slices.Equal(s.listed(t, c, client.InNamespace(a)), s.listed(t, live, client.InNamespace(a))) {
+					t.Error("cached and live lists differ")
+				}
 			}
-			expectElements(t, "in the namespace", form.listKeys(t, c, inNS),
-				ns+"/finalized (deleting)", ns+"/unselected")
-			expectElements(t, "by label", form.listKeys(t, c, inNS, selected), ns+"/finalized (deleting)")
-			expectElements(t, "in the other namespace",
-				form.listKeys(t, c, client.InNamespace(otherNS)), otherNS+"/elsewhere")
-			expect.Equal(t, "Get finds deleted", form.exists(t, c, ns, "deleted"), false)
-			expect.Equal(t, "Get finds finalized", form.exists(t, c, ns, "finalized"), true)
-			if t.Failed() {
-				return
-			}
-			time.Sleep(time.Millisecond) // the events of the deletion arrive between two reads
-		}
-		expect.Equal(t, "cached list", form.listKeys(t, c, inNS), form.listKeys(t, live, inNS))
+		})
 	}
 }

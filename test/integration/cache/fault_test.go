@@ -4,6 +4,7 @@
 package cache_test
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -15,23 +16,21 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// faults is an HTTP transport that can delay and close watches, expire their resource versions, and
-// lose responses to writes.
+// faults is an HTTP transport that can delay and close watches, expire their resource versions, and lose responses to writes.
 type faults struct {
 	next http.RoundTripper
 
-	mu       sync.Mutex
-	held     chan struct{}       // closed by release; nil while watches are not held
-	watches  map[*watchBody]bool // the open ones
-	expire   int                 // the number of watches that will fail because their version is too old
-	maxDelay time.Duration       // the maximum random delay of each read of a watch
+	mu      sync.Mutex
+	held    chan struct{} // nil while watches are not held
+	watches map[*heldBody]bool
+	expire  int           // the number of watches that will fail because their version is too old
+	late    time.Duration // the maximum random delay of each read of a watch
 }
 
-func newFaults() *faults { return &faults{watches: map[*watchBody]bool{}} }
+func newFaults() *faults { return &faults{watches: map[*heldBody]bool{}} }
 
-// withFaults returns a copy of cfg whose requests pass through a new faults. That does nothing
-// until one of its methods is called.
-func withFaults(cfg *rest.Config) (*rest.Config, *faults) {
+// heldWatches returns a config that uses the transport.
+func heldWatches(cfg *rest.Config) (*rest.Config, *faults) {
 	f := newFaults()
 	out := rest.CopyConfig(cfg)
 	out.QPS = -1
@@ -44,33 +43,29 @@ func (f *faults) wrap(next http.RoundTripper) http.RoundTripper {
 	return f
 }
 
-// loseResponse is the context key of requests whose response is lost.
-type loseResponse struct{}
+// loseAnswer is the context key of requests whose response is lost.
+type loseAnswer struct{}
 
 var errLost = errors.New("the response was lost")
 
 func (f *faults) RoundTrip(req *http.Request) (*http.Response, error) {
-	query := req.URL.RawQuery
-	isWatch := strings.Contains(query, "watch=")
-	resumes := strings.Contains(query, "resourceVersion=") && !strings.Contains(query, "sendInitialEvents")
-	if isWatch && resumes && f.takeExpiry() {
-		return expiredResponse(req), nil
+	watch := strings.Contains(req.URL.RawQuery, "watch=")
+	if watch && strings.Contains(req.URL.RawQuery, "resourceVersion=") && !strings.Contains(req.URL.RawQuery, "sendInitialEvents") && f.takeExpiry() {
+		body := `{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"Expired","code":410,"message":"too old"}`
+		return &http.Response{StatusCode: 410, Header: http.Header{"Content-Type": {"application/json"}},
+			Body: io.NopCloser(bytes.NewReader([]byte(body))), Request: req}, nil
 	}
-
 	res, err := f.next.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
-
-	// The server has handled the write, but the client does not learn that.
-	if req.Method != http.MethodGet && req.Context().Value(loseResponse{}) != nil {
+	if req.Method != http.MethodGet && req.Context().Value(loseAnswer{}) != nil {
 		_, _ = io.Copy(io.Discard, res.Body)
 		_ = res.Body.Close()
 		return nil, errLost
 	}
-
-	if isWatch {
-		b := &watchBody{ReadCloser: res.Body, faults: f, closed: make(chan struct{})}
+	if watch {
+		b := &heldBody{ReadCloser: res.Body, faults: f, closed: make(chan struct{})}
 		f.mu.Lock()
 		f.watches[b] = true
 		f.mu.Unlock()
@@ -79,19 +74,6 @@ func (f *faults) RoundTrip(req *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// expiredResponse is how a server refuses a watch whose resource version is too old.
-func expiredResponse(req *http.Request) *http.Response {
-	const body = `{"kind":"Status","apiVersion":"v1","status":"Failure",
-		"reason":"Expired","code":410,"message":"too old"}`
-	return &http.Response{
-		StatusCode: http.StatusGone,
-		Header:     http.Header{"Content-Type": {"application/json"}},
-		Body:       io.NopCloser(strings.NewReader(body)),
-		Request:    req,
-	}
-}
-
-// takeExpiry reports whether the next watch must fail as expired, and counts it if so.
 func (f *faults) takeExpiry() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -115,14 +97,13 @@ func (f *faults) hold() {
 func (f *faults) lag(d time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.maxDelay = d
+	f.late = d
 }
 
-// release undoes hold and lag.
 func (f *faults) release() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.maxDelay = 0
+	f.late = 0
 	if f.held != nil {
 		close(f.held)
 		f.held = nil
@@ -141,8 +122,8 @@ func (f *faults) cut(expire bool) {
 	}
 }
 
-// watchBody is the response body of a watch.
-type watchBody struct {
+// heldBody is the response body of a watch.
+type heldBody struct {
 	io.ReadCloser
 	faults *faults
 	once   sync.Once
@@ -150,15 +131,14 @@ type watchBody struct {
 }
 
 // Read waits before it returns data if watches are held or delayed.
-func (b *watchBody) Read(p []byte) (int, error) {
+func (b *heldBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.faults.mu.Lock()
-	held, maxDelay := b.faults.held, b.faults.maxDelay
+	held, late := b.faults.held, b.faults.late
 	b.faults.mu.Unlock()
-
-	if maxDelay > 0 {
+	if late > 0 {
 		select {
-		case <-time.After(rand.N(maxDelay)):
+		case <-time.After(rand.N(late)):
 		case <-b.closed:
 			return 0, io.ErrUnexpectedEOF
 		}
@@ -173,7 +153,7 @@ func (b *watchBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *watchBody) Close() error {
+func (b *heldBody) Close() error {
 	b.once.Do(func() {
 		close(b.closed)
 		b.faults.mu.Lock()

@@ -27,16 +27,16 @@ import (
 // installTwoVersions installs a kind with the versions v1 and v2 until the test ends.
 func installTwoVersions(
 	t *testing.T, plural, kind string,
-) (crd *apiextensionsv1.CustomResourceDefinition, v1, v2 kindForm) {
-	crd = newCRD(plural, kind)
+) (crd *apiextensionsv1.CustomResourceDefinition, v1, v2 shape) {
+	crd = definition(plural, kind)
 	second := crd.Spec.Versions[0]
 	second.Name, second.Storage = "v2", false
 	crd.Spec.Versions = append(crd.Spec.Versions, second)
-	installCRD(t, crd.DeepCopy())
+	install(t, crd.DeepCopy())
 	t.Cleanup(func() { must(t, live.Delete(context.Background(), crd)) })
 
-	v1 = kindForm{widgetKind.GroupVersion().WithKind(kind), apiutil.Unstructured}
-	return crd, v1, kindForm{v1.kind.GroupKind().WithVersion("v2"), apiutil.Unstructured}
+	v1 = shape{widgetKind.GroupVersion().WithKind(kind), apiutil.Unstructured}
+	return crd, v1, shape{v1.kind.GroupKind().WithVersion("v2"), apiutil.Unstructured}
 }
 
 // startManagerIn runs a manager of one namespace until the test ends.
@@ -49,7 +49,7 @@ func startManagerIn(t *testing.T, cfg *rest.Config, ns string) ctrl.Manager {
 	options.Controller.SkipNameValidation = new(true)
 	mgr, err := ctrl.NewManager(cfg, options)
 	must(t, err)
-	runCluster(t, mgr)
+	begin(t, mgr)
 	return mgr
 }
 
@@ -76,7 +76,7 @@ func (b slowedBody) Read(p []byte) (int, error) {
 
 // formReader is a reconciler that is triggered by one form of a kind, and reads another.
 type formReader struct {
-	watches, reads kindForm
+	watches, reads shape
 	from           client.Reader
 	seen           sync.Map // by name, the label "v" that it last read; "" for a missing object
 }
@@ -91,7 +91,7 @@ func (r *formReader) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 }
 
 // startFormReader runs a controller. The watch of the form that it reads is the slower one.
-func startFormReader(t *testing.T, ns string, watches, reads kindForm) *formReader {
+func startFormReader(t *testing.T, ns string, watches, reads shape) *formReader {
 	// Only the informer that starts first gets the slow responses.
 	cfg, readIsCached := rest.CopyConfig(config), new(atomic.Bool)
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return slowUntil{next, readIsCached} })
@@ -113,11 +113,11 @@ func startFormReader(t *testing.T, ns string, watches, reads kindForm) *formRead
 // behind. It must still see every change.
 func TestChangesAreReconciledInEachPairOfForms(t *testing.T) {
 	_, v1, v2 := installTwoVersions(t, "sprockets", "Sprocket")
-	groups := map[string][]kindForm{"forms": allFormsOf(configMapKind), "versions": {v1, v2}}
+	groups := map[string][]shape{"forms": shapes(configMapKind), "versions": {v1, v2}}
 
 	for name, forms := range groups {
 		t.Run(name, func(t *testing.T) {
-			ns, ctx := createNamespace(t), t.Context()
+			ns, ctx := namespace(t), t.Context()
 			must(t, live.Create(ctx, forms[0].object(ns, "first"))) // startFormReader waits for it
 			var readers []*formReader
 			for _, watches := range forms {

@@ -21,88 +21,71 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/internal/expect"
 	managerconfig "github.com/wherry-dev/wherry/manager/config"
 	"github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// resumeTimeout is the time in which a kind must be cached again once it is available. It includes
-// the longest delay between two attempts.
-const resumeTimeout = time.Minute
+// resumes is the time in which a kind must be cached again once it is available. It includes the longest delay between two
+// attempts.
+const resumes = time.Minute
 
-// syncTimeout is long enough for the server to refuse a kind at least once.
+// syncTimeout is the sync timeout of the first manager. The server refuses the kind at least once in this time.
 const syncTimeout = 6 * time.Second
 
-func installCRD(t *testing.T, crd *apiextensionsv1.CustomResourceDefinition) {
+func install(t *testing.T, crd *apiextensionsv1.CustomResourceDefinition) {
 	t.Helper()
-	_, err := envtest.InstallCRDs(config, envtest.CRDInstallOptions{
-		CRDs: []*apiextensionsv1.CustomResourceDefinition{crd},
-	})
+	_, err := envtest.InstallCRDs(config, envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{crd}})
 	must(t, err)
 }
 
-// uninstallCRD deletes a CRD, and waits until it is gone.
-func uninstallCRD(t *testing.T, crd *apiextensionsv1.CustomResourceDefinition) {
+func uninstall(t *testing.T, crd *apiextensionsv1.CustomResourceDefinition) {
 	t.Helper()
-	must(t, envtest.UninstallCRDs(config, envtest.CRDInstallOptions{
-		CRDs: []*apiextensionsv1.CustomResourceDefinition{crd},
-	}))
-	eventually(t, resumeTimeout, "the CRD is gone", func() bool {
-		err := live.Get(t.Context(), client.ObjectKeyFromObject(crd),
-			&apiextensionsv1.CustomResourceDefinition{})
+	must(t, envtest.UninstallCRDs(config, envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{crd}}))
+	eventually(t, resumes, "the definition is still there", func() bool {
+		err := live.Get(t.Context(), client.ObjectKeyFromObject(crd), &apiextensionsv1.CustomResourceDefinition{})
 		return apierrors.IsNotFound(err)
 	})
 }
 
-// TestKindGoesAndComesBack checks that a kind whose definition was deleted is cached again when it
-// comes back, in each form. The objects are removed, handlers get the new ones, and reads return
-// them. Until then, the informer reports that its kind is missing.
+// TestKindGoesAndComesBack checks that a kind whose definition was deleted is cached again when it comes back, in each form. The
+// objects are removed, handlers get the new ones, and reads return them. Until then, the informer reports that its kind is missing.
 func TestKindGoesAndComesBack(t *testing.T) {
 	t.Parallel() // it waits most of the time
-	for _, as := range []apiutil.Form{apiutil.Unstructured, apiutil.Metadata} {
-		form := kindForm{widgetKind.GroupVersion().WithKind("Gadget"), as}
-		t.Run(form.String(), func(t *testing.T) { goesAndComesBack(t, form) })
+	for _, form := range []apiutil.Form{apiutil.Unstructured, apiutil.Metadata} {
+		s := shape{widgetKind.GroupVersion().WithKind("Gadget"), form}
+		t.Run(s.String(), func(t *testing.T) { goesAndComesBack(t, s) })
 	}
 }
 
-func goesAndComesBack(t *testing.T, form kindForm) {
-	gadgets, writable := newCRD("gadgets", "Gadget"), kindForm{form.kind, apiutil.Unstructured}
-	installCRD(t, gadgets.DeepCopy())
-	ns := createNamespace(t)
-	must(t, live.Create(t.Context(), writable.object(ns, "one", "of", ns)))
+func goesAndComesBack(t *testing.T, s shape) {
+	gadgets, raw := definition("gadgets", "Gadget"), shape{s.kind, apiutil.Unstructured}
+	install(t, gadgets.DeepCopy())
+	ns := namespace(t)
+	must(t, live.Create(t.Context(), raw.object(ns, "one", "of", ns)))
+	cl := start(t, config)
+	want(t, "at the beginning", s.listed(t, cl.GetClient()), ns+"/one")
+	log := recordEvents(t, cl, s, client.MatchingLabels{"of": ns})
+	want(t, "the first object", log.take(t, 1), "add "+ns+"/one")
 
-	cl := startCluster(t, config)
-	expectElements(t, "at the beginning", form.listKeys(t, cl.GetClient()), ns+"/one")
-	events := recordEvents(t, cl, form, client.MatchingLabels{"of": ns})
-	expectElements(t, "the first object", events.take(t, 1), "add "+ns+"/one")
-
-	// Without the CRD, the cache is empty, and the informer has an error.
-	uninstallCRD(t, gadgets)
-	expectElements(t, "events after the CRD's removal", events.take(t, 1), "delete "+ns+"/one")
-	inf, err := cl.GetCache().GetInformer(t.Context(), form.empty())
+	uninstall(t, gadgets)
+	want(t, "with the definition the objects go", log.take(t, 1), "delete "+ns+"/one")
+	inf, err := cl.GetCache().GetInformer(t.Context(), s.object("", ""))
 	must(t, err)
 	status := inf.(cacheapi.ErrorReporter)
-	eventually(t, resumeTimeout, "the informer reports that its kind is gone", func() bool {
-		return apierrors.IsNotFound(status.LastError())
-	})
-	expectElements(t, "while the kind is gone", form.listKeys(t, cl.GetClient()))
+	eventually(t, resumes, "the informer does not say that its kind is gone", func() bool { return apierrors.IsNotFound(status.LastError()) })
+	want(t, "while the kind is gone", s.listed(t, cl.GetClient()))
 
-	// The same informer recovers when the CRD is back.
-	installCRD(t, gadgets.DeepCopy())
-	must(t, live.Create(t.Context(), writable.object(ns, "two", "of", ns)))
-	eventually(t, resumeTimeout, "the kind is cached again", func() bool {
-		return form.exists(t, cl.GetClient(), ns, "two")
-	})
-	expectElements(t, "the new object", events.take(t, 1), "add "+ns+"/two")
-	eventually(t, resumeTimeout, "the informer reports no error", func() bool {
-		return status.LastError() == nil
-	})
-	uninstallCRD(t, gadgets)
+	install(t, gadgets.DeepCopy())
+	must(t, live.Create(t.Context(), raw.object(ns, "two", "of", ns)))
+	eventually(t, resumes, "the kind is not cached again", func() bool { return s.exists(t, cl.GetClient(), ns, "two") })
+	want(t, "the new object", log.take(t, 1), "add "+ns+"/two")
+	eventually(t, resumes, "the informer still reports an error", func() bool { return status.LastError() == nil })
+	uninstall(t, gadgets)
 }
 
-// sendKeysTo returns a reconciler that sends each key to a channel, unless that would block.
-func sendKeysTo(keys chan<- string) reconcile.Func {
+// counted returns a reconciler that sends each key.
+func counted(keys chan<- string) reconcile.Func {
 	return func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
 		select {
 		case keys <- req.String():
@@ -112,10 +95,8 @@ func sendKeysTo(keys chan<- string) reconcile.Func {
 	}
 }
 
-// newManagerWatching returns a manager with one controller. It is not started.
-func newManagerWatching(
-	t *testing.T, cfg *rest.Config, form kindForm, timeout time.Duration,
-) (ctrl.Manager, <-chan string) {
+// watching returns a manager with one controller. It is not started.
+func watching(t *testing.T, cfg *rest.Config, s shape, timeout time.Duration) (ctrl.Manager, <-chan string) {
 	t.Helper()
 	skip := true
 	mgr, err := ctrl.NewManager(cfg, ctrl.Options{
@@ -125,84 +106,58 @@ func newManagerWatching(
 	})
 	must(t, err)
 	keys := make(chan string, 1)
-	must(t, ctrl.NewControllerManagedBy(mgr).Named("late").For(form.empty()).Complete(sendKeysTo(keys)))
+	must(t, ctrl.NewControllerManagedBy(mgr).Named("late").For(s.object("", "")).Complete(counted(keys)))
 	return mgr, keys
 }
 
-// TestSourcesWaitReadsFail checks a kind that is not installed or not allowed yet. A source waits
-// for it until its sync timeout, and then the manager stops with the server's error. A read fails
-// at once with that error.
+// TestSourcesWaitReadsFail checks a kind that is not installed or not allowed yet. A source waits for it until its sync timeout,
+// and then the manager stops with the server's error. A read fails at once with that error.
 func TestSourcesWaitReadsFail(t *testing.T) {
 	t.Parallel() // it waits most of the time
-	unauthorized := rest.CopyConfig(config)
-	unauthorized.Impersonate = rest.ImpersonationConfig{UserName: "late"}
-	ns := createNamespace(t)
-
-	tests := map[string]unavailableKind{
-		"not installed": {
-			config:        config,
-			form:          kindForm{widgetKind.GroupVersion().WithKind("Gizmo"), apiutil.Unstructured},
-			makeAvailable: func(t *testing.T) { installCRD(t, newCRD("gizmos", "Gizmo")) },
-			isWantedError: meta.IsNoMatchError,
-			wantInError:   "Gizmo",
-		},
-		"not allowed": {
-			config:        unauthorized,
-			form:          typedWidget,
-			makeAvailable: func(t *testing.T) { grant(t, "late", "widgets") },
-			isWantedError: apierrors.IsForbidden,
-			wantInError:   "widgets",
-		},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
+	gizmos := definition("gizmos", "Gizmo")
+	gizmo := shape{widgetKind.GroupVersion().WithKind("Gizmo"), apiutil.Unstructured}
+	late := rest.CopyConfig(config)
+	late.Impersonate = rest.ImpersonationConfig{UserName: "late"}
+	ns := namespace(t)
+	for _, c := range []struct {
+		name   string
+		config *rest.Config
+		shape  shape
+		allow  func(t *testing.T)
+		reason func(error) bool
+		says   string
+	}{
+		{"not installed", config, gizmo, func(t *testing.T) { install(t, gizmos) }, meta.IsNoMatchError, "Gizmo"},
+		{"not allowed", late, shape{widgetKind, apiutil.Typed}, func(t *testing.T) { grant(t, "late", "widgets") }, apierrors.IsForbidden, "widgets"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			testUnavailableKind(t, ns, test)
+			mgr, _ := watching(t, c.config, c.shape, syncTimeout)
+			err := mgr.Start(t.Context())
+			if !c.reason(err) || !strings.Contains(err.Error(), c.says) {
+				t.Errorf("past the sync timeout the manager ended with %v", err)
+			}
+
+			mgr, keys := watching(t, c.config, c.shape, 2*resumes)
+			manage(t, mgr)
+			began := time.Now()
+			err = mgr.GetClient().Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "one"}, c.shape.object("", ""))
+			if !c.reason(err) || !strings.Contains(err.Error(), c.says) || time.Since(began) > 20*time.Second {
+				t.Errorf("after %s a read failed with %v", time.Since(began), err)
+			}
+			time.Sleep(3 * time.Second) // much longer than a sync takes; the source has been refused several times
+			c.allow(t)
+			must(t, live.Create(t.Context(), shape{c.shape.kind, apiutil.Unstructured}.object(ns, "one")))
+			select {
+			case <-keys:
+			case <-time.After(resumes):
+				t.Fatal("the source did not start when the kind was available")
+			}
+			if !c.shape.exists(t, mgr.GetClient(), ns, "one") {
+				t.Error("the object is not in the cache")
+			}
 		})
 	}
-}
-
-// unavailableKind is a kind that a client with config cannot read until makeAvailable is called.
-type unavailableKind struct {
-	config        *rest.Config
-	form          kindForm
-	makeAvailable func(*testing.T)
-	isWantedError func(error) bool
-	wantInError   string
-}
-
-func testUnavailableKind(t *testing.T, ns string, test unavailableKind) {
-	expectRefusal := func(what string, err error) {
-		t.Helper()
-		if !test.isWantedError(err) || !strings.Contains(err.Error(), test.wantInError) {
-			t.Errorf("%s: got %v, want the server's error about %s", what, err, test.wantInError)
-		}
-	}
-
-	// A manager with a short sync timeout gives up.
-	mgr, _ := newManagerWatching(t, test.config, test.form, syncTimeout)
-	expectRefusal("Start", mgr.Start(t.Context()))
-
-	// One with a long timeout keeps waiting, but its reads do not.
-	mgr, reconciled := newManagerWatching(t, test.config, test.form, 2*resumeTimeout)
-	runManager(t, mgr)
-	began := time.Now()
-	key := client.ObjectKey{Namespace: ns, Name: "one"}
-	expectRefusal("Get", mgr.GetClient().Get(t.Context(), key, test.form.empty()))
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("Get failed after %s, want at once", took)
-	}
-
-	// Its controller starts once the kind is available.
-	time.Sleep(3 * time.Second) // lets the server refuse the source several times
-	test.makeAvailable(t)
-	must(t, live.Create(t.Context(), kindForm{test.form.kind, apiutil.Unstructured}.object(ns, "one")))
-	select {
-	case <-reconciled:
-	case <-time.After(resumeTimeout):
-		t.Fatal("the source did not start when the kind was available")
-	}
-	expect.Equal(t, "the object is cached", test.form.exists(t, mgr.GetClient(), ns, "one"), true)
 }
 
 // grant allows a user everything with a resource in the group of Widget.
@@ -211,10 +166,8 @@ func grant(t *testing.T, user, resource string) {
 	name := metav1.ObjectMeta{Name: user + "-" + resource}
 	must(t, live.Create(t.Context(), &rbacv1.ClusterRole{ObjectMeta: name, Rules: []rbacv1.PolicyRule{
 		{APIGroups: []string{widgetKind.Group}, Resources: []string{resource}, Verbs: []string{"*"}},
-	}}))
-	must(t, live.Create(t.Context(), &rbacv1.ClusterRoleBinding{
-		ObjectMeta: name,
-		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: name.Name},
-		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: "User", Name: user}},
+	}}), live.Create(t.Context(), &rbacv1.ClusterRoleBinding{
+		ObjectMeta: name, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: name.Name},
+		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: "User", Name: user}},
 	}))
 }

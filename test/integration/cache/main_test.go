@@ -5,7 +5,6 @@ package cache_test
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -17,13 +16,11 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/cluster"
-	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -43,13 +40,11 @@ func TestMain(m *testing.M) {
 	os.Exit(run(m))
 }
 
-// run starts the shared API server, with the CRD of Widget, and runs the tests.
 func run(m *testing.M) int {
-	env := &envtest.Environment{CRDs: []*apiextensionsv1.CustomResourceDefinition{newCRD("widgets", "Widget")}}
+	env := &envtest.Environment{CRDs: []*apiextensionsv1.CustomResourceDefinition{definition("widgets", "Widget")}}
 	return harness.Run(m, env, func(admin *rest.Config) (err error) {
-		groups := runtime.NewSchemeBuilder(corev1.AddToScheme, appsv1.AddToScheme,
-			rbacv1.AddToScheme, apiextensionsv1.AddToScheme, addWidget)
-		if err := groups.AddToScheme(scheme); err != nil {
+		types := runtime.NewSchemeBuilder(corev1.AddToScheme, appsv1.AddToScheme, rbacv1.AddToScheme, apiextensionsv1.AddToScheme, addWidget)
+		if err := types.AddToScheme(scheme); err != nil {
 			return err
 		}
 		config = admin
@@ -59,21 +54,19 @@ func run(m *testing.M) int {
 	})
 }
 
-// newCluster returns a cluster whose client reads all forms from the cache, including its own
-// writes.
+// newCluster returns a cluster whose client reads all forms from the cache, including its own writes.
 func newCluster(t *testing.T, cfg *rest.Config, opts ...cluster.Option) cluster.Cluster {
 	t.Helper()
-	defaults := func(o *cluster.Options) {
+	c, err := cluster.New(cfg, append([]cluster.Option{func(o *cluster.Options) {
 		o.Scheme = scheme
 		o.Client.Cache = &client.CacheOptions{Unstructured: true}
-	}
-	c, err := cluster.New(cfg, append([]cluster.Option{defaults}, opts...)...)
+	}}, opts...)...)
 	must(t, err)
 	return c
 }
 
-// runCluster starts a cluster and waits for its cache. The cluster stops when the test ends.
-func runCluster(t *testing.T, c cluster.Cluster) {
+// begin starts a cluster, until the test ends.
+func begin(t *testing.T, c cluster.Cluster) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -89,11 +82,11 @@ func runCluster(t *testing.T, c cluster.Cluster) {
 	}
 }
 
-// startCluster creates and starts a cluster.
-func startCluster(t *testing.T, cfg *rest.Config, opts ...cluster.Option) cluster.Cluster {
+// start creates and starts a cluster.
+func start(t *testing.T, cfg *rest.Config, opts ...cluster.Option) cluster.Cluster {
 	t.Helper()
 	c := newCluster(t, cfg, opts...)
-	runCluster(t, c)
+	begin(t, c)
 	return c
 }
 
@@ -102,35 +95,10 @@ var (
 	eventually = harness.Within
 )
 
-// createNamespace creates a namespace. It is not deleted, because the server stops after the tests.
-func createNamespace(t *testing.T) string {
+// namespace creates a namespace. It is not deleted, because the server stops after the tests.
+func namespace(t *testing.T) string {
 	t.Helper()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "t-"}}
 	must(t, live.Create(t.Context(), ns))
 	return ns.Name
-}
-
-// finalizer keeps a deleted object until a test removes it.
-const finalizer = "example.com/f"
-
-var removeFinalizers = mergePatch(`{"metadata":{"finalizers":null}}`)
-
-// mergePatch formats a JSON merge patch.
-func mergePatch(format string, args ...any) client.Patch {
-	return client.RawPatch(types.MergePatchType, fmt.Appendf(nil, format, args...))
-}
-
-// runManager runs a manager until the test ends.
-func runManager(t *testing.T, mgr manager.Manager) {
-	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- mgr.Start(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("the manager ended with %v", err)
-		}
-	})
-	<-mgr.Elected() // WaitForCacheSync would wait for a kind that is not installed yet
 }

@@ -9,9 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -21,10 +19,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/cluster"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
@@ -37,133 +38,129 @@ var (
 
 const (
 	modelWorkers = 4
-	modelKeys    = 5                      // the number of ConfigMaps of each worker
+	modelKeys    = 5
 	maxLag       = 30 * time.Millisecond  // of one read of a watch
 	maxHeld      = 120 * time.Millisecond // of a watch, unless it is held again
+	finalizer    = "example.com/f"
 )
+
+// The forms in which objects are read.
+const (
+	typed    = "typed"
+	metadata = "metadata"
+	untyped  = "unstructured"
+)
+
+// state is a state of an object: absent, or one of its versions.
+type state struct {
+	absent  bool
+	uid     types.UID
+	version string
+	n       string // the value of data.n
+	label   string
+}
+
+func (s state) String() string {
+	if s.absent {
+		return "absent"
+	}
+	return fmt.Sprintf("%s@%s n=%s l=%s", s.uid[max(0, len(s.uid)-4):], s.version, s.n, s.label)
+}
+
+// history contains all states of an object. Each reader has an oldest state that it may still see.
+type history struct {
+	states []state
+	oldest map[string]int // reader → index in states
+}
 
 // model is shared by all workers.
 type model struct {
-	cached   client.Client // the client under test, which must read its own writes
-	uncached client.Client // writes as somebody else, and reads what the server has
-	// Steps hold the read lock of server. The write lock is held while the server restarts or the
-	// informer is removed.
+	mine  client.Client // cached, reads its own writes
+	other client.Client // live
+	// Steps hold the read lock of server. The write lock is held while the server restarts or the informer is removed.
 	server sync.RWMutex
 	steps  int // the total number
-	// readsTyped is true while the kind is read as typed objects. Before that, it is only read and
-	// cached as metadata.
-	readsTyped atomic.Bool
+	// whole is true while the kind is read as typed objects. Before that, it is only read and cached as metadata.
+	whole atomic.Bool
 	// done receives a value after each step.
 	done chan struct{}
 }
 
-// worker writes its own objects, with the tested client and with another one, and checks every
-// read.
+// worker writes its own objects, with the tested client and with another one, and checks every read.
 type worker struct {
 	*model
-	t         *testing.T
-	namespace string
-	random    *rand.Rand
-	histories map[string]*history
-	log       []string // its steps, for failure messages
+	t    *testing.T
+	id   string
+	rnd  *rand.Rand
+	keys map[string]*history
+	log  []string
 }
 
 // interruption is something that happens after a percentage of the steps.
 type interruption struct {
-	atPercent int
-	action    string
+	at   int
+	what string
 }
 
-const (
-	startTypedReads = "start typed reads"
-	removeInformers = "remove the informers"
-	restartServer   = "restart the server"
-)
-
-// interruptions alternates between typed reads and the removal of the informers, beginning and
-// ending with typed reads. Three restarts of the server fall in between.
-func interruptions() []interruption {
-	all := []interruption{{atPercent: 4, action: startTypedReads}}
-	for percent := 9; percent < 90; percent += 10 {
-		all = append(all, interruption{atPercent: percent, action: removeInformers})
-		all = append(all, interruption{atPercent: percent + 5, action: startTypedReads})
+// interruptions returns three restarts of the server, and nine removals of the informer, each followed by typed reads some steps
+// later.
+func interruptions() (all []interruption) {
+	for at := 4; at < 100; at += 10 {
+		all = append(all, interruption{at, "typed"}, interruption{at + 5, "remove"})
 	}
-	for _, percent := range []int{22, 55, 86} {
-		all = append(all, interruption{atPercent: percent, action: restartServer})
-	}
-	slices.SortFunc(all, func(a, b interruption) int { return cmp.Compare(a.atPercent, b.atPercent) })
+	all = append(all[:len(all)-1], interruption{22, "restart"}, interruption{55, "restart"}, interruption{86, "restart"})
+	slices.SortFunc(all, func(a, b interruption) int { return cmp.Compare(a.at, b.at) })
 	return all
 }
 
-// TestModel writes random changes through the tested client and another one, and compares every
-// read with a model. Own writes must be visible at once and those of others in the end, and no
-// reader may see an older state than before. There are finalizers, deletions of one and of many
-// objects, lost responses, delayed and closed watches, new lists, and restarts of the server.
-// Several times, the informer is removed and the kind is cached as metadata first, until typed
-// reads replace that cache.
+// TestModel writes random changes through the tested client and another one, and compares every read with a model. Own writes must
+// be visible at once and those of others in the end, and no reader may see an older state than before. There are finalizers,
+// deletions of one and of many objects, lost responses, delayed and closed watches, new lists, and restarts of the server. Several
+// times, the informer is removed and the kind is cached as metadata first, until typed reads replace that cache.
 func TestModel(t *testing.T) {
-	seed := cmp.Or(*seed, uint64(time.Now().UnixNano()))
-	t.Logf("seed %d: repeat with -args -seed %d", seed, seed)
-
-	// The server keeps its data and its certificate across restarts.
-	env := &envtest.Environment{ControlPlaneStartTimeout: harness.StartLimit}
-	env.ControlPlane.Etcd = &envtest.Etcd{DataDir: t.TempDir()}
-	env.ControlPlane.GetAPIServer().CertDir = t.TempDir()
+	n := *seed
+	if n == 0 {
+		n = uint64(time.Now().UnixNano())
+	}
+	t.Logf("seed %d: repeat with -args -seed %d", n, n)
+	env := &envtest.Environment{ControlPlaneStartTimeout: harness.StartLimit, ControlPlane: envtest.ControlPlane{Etcd: &envtest.Etcd{DataDir: t.TempDir()}}}
+	env.ControlPlane.GetAPIServer().CertDir = t.TempDir() // a stock server keeps its certificate there
 	cfg, err := env.Start()
 	must(t, err)
 	t.Cleanup(func() { _ = env.Stop() })
 	cfg.QPS = -1
-
-	faultyConfig, faults := withFaults(cfg)
-	cl := startCluster(t, faultyConfig)
-	uncached, err := client.New(cfg, client.Options{Scheme: scheme})
+	faulty, faults := heldWatches(cfg)
+	cl := start(t, faulty)
+	other, err := client.New(cfg, client.Options{Scheme: scheme})
 	must(t, err)
-	m := &model{cached: cl.GetClient(), uncached: uncached, steps: *steps, done: make(chan struct{})}
-	if testing.Short() {
-		m.steps /= 5
-	}
+	all := &model{mine: cl.GetClient(), other: other, done: make(chan struct{})}
 	var workers []*worker
 	for i := range modelWorkers {
-		workers = append(workers, m.newWorker(t, seed, i))
+		w := &worker{model: all, t: t, id: fmt.Sprintf("w%d", i), rnd: rand.New(rand.NewPCG(n, uint64(i))), keys: map[string]*history{}}
+		must(t, other.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.id}}))
+		for k := range modelKeys {
+			w.keys[fmt.Sprintf("k%d", k)] = &history{states: []state{{absent: true}}, oldest: map[string]int{}}
+		}
+		workers = append(workers, w)
 	}
-
-	const faultStream = 99 // a random stream that no worker uses
-	stopFaults := make(chan struct{})
-	var injecting, working sync.WaitGroup
-	injecting.Go(func() { injectFaults(rand.New(rand.NewPCG(seed, faultStream)), faults, stopFaults) })
+	all.steps = *steps
+	if testing.Short() {
+		all.steps /= 5
+	}
+	stop := make(chan struct{})
+	var trouble, work sync.WaitGroup
+	trouble.Go(func() { makeTrouble(rand.New(rand.NewPCG(n, 99)), faults, stop) })
 	for _, w := range workers {
-		working.Go(func() { w.run(m.steps / modelWorkers) })
+		work.Go(func() { w.run(all.steps / modelWorkers) })
 	}
-	go func() {
-		working.Wait()
-		close(m.done)
-	}()
-	m.interrupt(t, env, cl, faults) // returns when all workers have finished
-
-	// Without faults, the cache must catch up with the server.
-	close(stopFaults)
-	injecting.Wait()
+	go func() { work.Wait(); close(all.done) }()
+	all.interrupt(t, env, cl, faults)
+	close(stop)
+	trouble.Wait()
 	faults.release()
 	for _, w := range workers {
 		w.awaitLast(t.Context())
 	}
-}
-
-// newWorker returns a worker with an empty namespace of its own.
-func (m *model) newWorker(t *testing.T, seed uint64, index int) *worker {
-	w := &worker{
-		model:     m,
-		t:         t,
-		namespace: fmt.Sprintf("w%d", index),
-		random:    rand.New(rand.NewPCG(seed, uint64(index))),
-		histories: map[string]*history{},
-	}
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.namespace}}
-	must(t, m.uncached.Create(t.Context(), ns))
-	for k := range modelKeys {
-		w.histories[fmt.Sprintf("k%d", k)] = &history{states: []state{{absent: true}}, oldest: map[string]int{}}
-	}
-	return w
 }
 
 // run does n steps. It stops after a failure.
@@ -184,36 +181,34 @@ func (m *model) interrupt(t *testing.T, env *envtest.Environment, cl cluster.Clu
 	left, count := interruptions(), 0
 	for range m.done {
 		count++
-		if len(left) == 0 || count < m.steps*left[0].atPercent/100 {
+		if len(left) == 0 || count < m.steps*left[0].at/100 {
 			continue
 		}
-		switch left[0].action {
-		case startTypedReads:
-			// Steps continue during the change to typed objects. The first list of the new informer
-			// is delayed, so it lacks some writes, and their events arrive late.
+		switch left[0].what {
+		case "typed":
+			// Steps continue during the change to typed objects. The first list of the new informer is delayed, so it lacks some
+			// writes, and their events arrive late.
 			faults.hold()
-			m.readsTyped.Store(true)
+			m.whole.Store(true)
 			time.Sleep(maxHeld) // other steps write in this time
 			faults.release()
 			faults.lag(maxLag)
-		case removeInformers:
-			m.betweenSteps(t, func() error {
-				m.readsTyped.Store(false)
-				untyped := unstructuredConfigMap.empty()
-				metadata := metadataConfigMap.empty()
-				remove := func(obj client.Object) error {
-					return cl.GetCache().RemoveInformer(t.Context(), obj)
-				}
+		case "remove":
+			m.locked(func() error {
+				m.whole.Store(false)
+				untyped := shape{configMapKind, apiutil.Unstructured}.object("", "")
+				metadata := shape{configMapKind, apiutil.Metadata}.object("", "")
+				remove := func(obj client.Object) error { return cl.GetCache().RemoveInformer(t.Context(), obj) }
 				return errors.Join(remove(&corev1.ConfigMap{}), remove(untyped), remove(metadata))
-			})
-		case restartServer:
-			m.betweenSteps(t, func() error {
+			}, t)
+		case "restart":
+			m.locked(func() error {
 				if err := env.Stop(); err != nil {
 					return err
 				}
 				_, err := env.Start()
 				return err
-			})
+			}, t)
 		}
 		left = left[1:]
 	}
@@ -222,8 +217,8 @@ func (m *model) interrupt(t *testing.T, env *envtest.Environment, cl cluster.Clu
 	}
 }
 
-// betweenSteps calls f while no worker is in a step.
-func (m *model) betweenSteps(t *testing.T, f func() error) {
+// locked calls f between steps.
+func (m *model) locked(f func() error, t *testing.T) {
 	// This cannot deadlock: a worker sends to done without the lock.
 	m.server.Lock()
 	defer m.server.Unlock()
@@ -232,18 +227,16 @@ func (m *model) betweenSteps(t *testing.T, f func() error) {
 	}
 }
 
-// injectFaults cuts, holds, delays and releases the watches at random until stop is closed.
-func injectFaults(random *rand.Rand, f *faults, stop <-chan struct{}) {
+func makeTrouble(rnd *rand.Rand, f *faults, stop <-chan struct{}) {
 	for {
-		wait := time.Duration(random.Int64N(int64(maxHeld)))
-		switch n := random.IntN(50); {
+		wait := time.Duration(rnd.Int64N(int64(maxHeld)))
+		switch n := rnd.IntN(50); {
 		case n < 2: // rarely, or the reflector's growing delays would leave the cache without a watch
-			expire := n == 1
-			f.cut(expire)
+			f.cut(n == 1)
 		case n < 17:
 			f.hold()
 		case n < 27:
-			f.lag(time.Duration(random.Int64N(int64(maxLag))))
+			f.lag(time.Duration(rnd.Int64N(int64(maxLag))))
 		default:
 			f.release()
 		}
@@ -255,109 +248,296 @@ func injectFaults(random *rand.Rand, f *faults, stop <-chan struct{}) {
 	}
 }
 
-// fail reports an error, together with the worker's last steps.
 func (w *worker) fail(format string, args ...any) {
 	w.t.Helper()
 	last := w.log
 	if len(last) > 25 {
 		last = last[len(last)-25:]
 	}
-	w.t.Errorf("%s: %s\n%s", w.namespace, fmt.Sprintf(format, args...), strings.Join(last, "\n"))
+	w.t.Errorf("%s: %s\n%s", w.id, fmt.Sprintf(format, args...), strings.Join(last, "\n"))
 }
 
-func (w *worker) randomName() string { return fmt.Sprintf("k%d", w.random.IntN(modelKeys)) }
+func (w *worker) key() string { return fmt.Sprintf("k%d", w.rnd.IntN(modelKeys)) }
+
+func stateOf(m client.Object, n string) state {
+	return state{uid: m.GetUID(), version: m.GetResourceVersion(), n: n, label: m.GetLabels()["l"]}
+}
 
 // step writes once and reads several times.
 func (w *worker) step(ctx context.Context, step int) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-
-	// The client under test makes two of three writes, and loses some of the responses.
-	name := w.randomName()
-	own := w.random.IntN(3) > 0
-	lost := own && w.random.IntN(12) == 0
-	writeCtx := ctx
+	name := w.key()
+	own := w.rnd.IntN(3) > 0
+	lost := own && w.rnd.IntN(12) == 0
+	wctx := ctx
 	if lost {
-		writeCtx = context.WithValue(ctx, loseResponse{}, true)
+		wctx = context.WithValue(ctx, loseAnswer{}, true)
 	}
-	writer := w.uncached
+	writer := w.other
 	if own {
-		writer = w.cached
+		writer = w.mine
 	}
-	what := w.write(writeCtx, writer, name, fmt.Sprint(step))
+	what := w.write(wctx, writer, name, fmt.Sprint(step))
 	w.log = append(w.log, fmt.Sprintf("%d own=%v lost=%v %s %s", step, own, lost, what, name))
-
 	touched := []string{name}
 	if strings.HasPrefix(what, "delete all") {
-		touched = slices.Collect(maps.Keys(w.histories))
+		touched = nil
+		for k := range w.keys {
+			touched = append(touched, k)
+		}
 	}
 	for _, k := range touched {
-		w.recordServerState(ctx, k, own && what != "", len(touched) > 1)
+		w.learn(ctx, k, own && what != "", len(touched) > 1)
 	}
-
-	w.checkGets(ctx, name)
-	if other := w.randomName(); other != name {
-		w.checkGets(ctx, other)
+	w.check(ctx, name)
+	if other := w.key(); other != name {
+		w.check(ctx, other)
 	}
-	if w.random.IntN(3) == 0 {
+	if w.rnd.IntN(3) == 0 {
 		w.checkList(ctx)
 	}
 }
 
 // write makes a random change to an object. It returns what it did, or "" if the server refused it.
 func (w *worker) write(ctx context.Context, c client.Client, name, n string) string {
-	what, err := w.sendRandomWrite(ctx, c, name, n)
+	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: w.id, Name: name, Labels: map[string]string{"l": fmt.Sprint(w.rnd.IntN(2))}},
+		Data: map[string]string{"n": n}}
+	label := fmt.Sprint(w.rnd.IntN(2))
+	var err error
+	what := ""
+	switch w.rnd.IntN(11) {
+	case 0, 1:
+		what = "create"
+		if w.rnd.IntN(3) == 0 {
+			m.Finalizers = []string{finalizer}
+			what = "create finalized"
+		}
+		err = c.Create(ctx, m)
+	case 2, 3, 4:
+		what = "update"
+		now := &corev1.ConfigMap{}
+		if err = w.other.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(m), now); err == nil {
+			now.Labels, now.Data = m.Labels, m.Data
+			err = c.Update(ctx, now)
+		}
+	case 5, 6:
+		what = "patch"
+		err = c.Patch(ctx, m, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"labels":{"l":%q}},"data":{"n":%q}}`, label, n)))
+	case 7:
+		what = "patch metadata"
+		part := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: w.id, Name: name}}
+		part.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMap"))
+		err = c.Patch(ctx, part, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"labels":{"l":%q}}}`, label)))
+	case 8:
+		what = "delete"
+		err = c.Delete(ctx, m)
+	case 9:
+		what = "remove finalizers"
+		err = c.Patch(ctx, m, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))
+	default:
+		if w.rnd.IntN(4) > 0 {
+			what = "update unstructured"
+			u := &unstructured.Unstructured{}
+			u.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMap"))
+			if err = w.other.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(m), u); err == nil {
+				u.Object["data"] = map[string]any{"n": n}
+				err = c.Update(ctx, u)
+			}
+			break
+		}
+		what = "delete all of " + label
+		err = c.DeleteAllOf(ctx, m, client.InNamespace(w.id), client.MatchingLabels{"l": label})
+	}
 	var status apierrors.APIStatus
-	if errors.As(err, &status) && status.Status().Code < http.StatusInternalServerError {
-		return "" // after any other error, the write may have happened
+	if err != nil && errors.As(err, &status) && status.Status().Code < 500 {
+		return "" // nothing was written
 	}
 	return what
 }
 
-func (w *worker) randomLabel() string { return fmt.Sprint(w.random.IntN(2)) }
-
-// sendRandomWrite uses one of the client's verbs. If that writes data, it sets data.n to n.
-func (w *worker) sendRandomWrite(
-	ctx context.Context, c client.Client, name, n string,
-) (what string, err error) {
-	cm := typedConfigMap.object(w.namespace, name, "l", w.randomLabel()).(*corev1.ConfigMap)
-	cm.Data = map[string]string{"n": n}
-	label := w.randomLabel()
-	update := func(obj client.Object, change func()) error {
-		err := w.uncached.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(cm), obj)
-		if err != nil {
-			return err
-		}
-		change()
-		return c.Update(ctx, obj)
+// learn reads the current state of an object from the server and adds it to the model. After a write of the tested client, all
+// readers must see it, even if the response was lost. After a deletion of many objects, this applies only to those that have
+// changed.
+func (w *worker) learn(ctx context.Context, name string, own, many bool) {
+	h := w.keys[name]
+	now := state{absent: true}
+	m := &corev1.ConfigMap{}
+	switch err := w.other.Get(ctx, types.NamespacedName{Namespace: w.id, Name: name}, m); {
+	case err == nil:
+		now = stateOf(m, m.Data["n"])
+	case !apierrors.IsNotFound(err):
+		w.fail("read %s live: %v", name, err)
+		return
 	}
+	last := h.states[len(h.states)-1]
+	if last != now {
+		h.states = append(h.states, now)
+	}
+	if own && (!many || last != now) {
+		for _, reader := range []string{typed, metadata, untyped} {
+			h.oldest[reader] = len(h.states) - 1
+		}
+	}
+}
 
-	switch w.random.IntN(11) {
-	case 0, 1:
-		if w.random.IntN(3) == 0 {
-			cm.Finalizers = []string{finalizer}
-			return "create finalized", c.Create(ctx, cm)
+// seen checks that a reader may see this state, and not an older one than before.
+func (w *worker) seen(reader, how, name string, s state) {
+	h := w.keys[name]
+	for i := h.oldest[reader]; i < len(h.states); i++ {
+		known := h.states[i]
+		if reader == metadata {
+			known.n = "" // metadata does not contain it
 		}
-		return "create", c.Create(ctx, cm)
-	case 2, 3, 4:
-		stored := &corev1.ConfigMap{}
-		return "update", update(stored, func() { stored.Labels, stored.Data = cm.Labels, cm.Data })
-	case 5, 6:
-		patch := mergePatch(`{"metadata":{"labels":{"l":%q}},"data":{"n":%q}}`, label, n)
-		return "patch", c.Patch(ctx, cm, patch)
-	case 7:
-		patch := mergePatch(`{"metadata":{"labels":{"l":%q}}}`, label)
-		return "patch metadata", c.Patch(ctx, metadataConfigMap.object(w.namespace, name), patch)
-	case 8:
-		return "delete", c.Delete(ctx, cm)
-	case 9:
-		return "remove finalizers", c.Patch(ctx, cm, removeFinalizers)
+		if known == s {
+			h.oldest[reader] = i
+			return
+		}
+	}
+	w.fail("%s %s of %s shows %v; it may show %v", reader, how, name, s, h.states[h.oldest[reader]:])
+}
+
+// check reads an object in one or more forms.
+func (w *worker) check(ctx context.Context, name string) {
+	if w.whole.Load() {
+		m := &corev1.ConfigMap{}
+		w.get(ctx, typed, name, m, func() string { return m.Data["n"] })
+	}
+	if w.rnd.IntN(2) == 0 || !w.whole.Load() {
+		w.get(ctx, metadata, name, shape{configMapKind, apiutil.Metadata}.object("", ""), func() string { return "" })
+	}
+	if w.rnd.IntN(3) == 0 {
+		u := shape{configMapKind, apiutil.Unstructured}.object("", "").(*unstructured.Unstructured)
+		w.get(ctx, untyped, name, u, func() string {
+			n, _, _ := unstructured.NestedString(u.Object, "data", "n")
+			return n
+		})
+	}
+}
+
+// get reads an object in one form. n returns the value of its data.n.
+func (w *worker) get(ctx context.Context, reader, name string, into client.Object, n func() string) {
+	var opts []client.GetOption
+	if w.rnd.IntN(4) == 0 {
+		opts = append(opts, client.UnsafeDisableDeepCopy)
+	}
+	switch err := w.mine.Get(ctx, types.NamespacedName{Namespace: w.id, Name: name}, into, opts...); {
+	case err == nil:
+		w.seen(reader, "get", name, stateOf(into, n()))
+	case apierrors.IsNotFound(err):
+		w.seen(reader, "get", name, state{absent: true})
 	default:
-		if w.random.IntN(4) > 0 {
-			u := unstructuredConfigMap.empty().(*unstructured.Unstructured)
-			return "update unstructured", update(u, func() { u.Object["data"] = map[string]any{"n": n} })
+		w.fail("get %s %s: %v", reader, name, err)
+	}
+}
+
+// checkList lists the worker's objects as typed objects or metadata, with or without a label selector and pages.
+func (w *worker) checkList(ctx context.Context) {
+	opts := []client.ListOption{client.InNamespace(w.id)}
+	label := ""
+	if w.rnd.IntN(2) == 0 {
+		label = fmt.Sprint(w.rnd.IntN(2))
+		opts = append(opts, client.MatchingLabels{"l": label})
+	}
+	reader, form := metadata, shape{configMapKind, apiutil.Metadata}
+	if w.whole.Load() && w.rnd.IntN(3) > 0 {
+		reader, form = typed, shape{configMapKind, apiutil.Typed}
+	}
+	limit := int64(w.rnd.IntN(4)) // 0 means no limit
+	found := map[string]bool{}
+	for list := form.list(); ; {
+		if err := w.mine.List(ctx, list, append(opts, client.Limit(limit), client.Continue(list.GetContinue()))...); err != nil {
+			w.fail("list %s: %v", reader, err)
+			return
 		}
-		err := c.DeleteAllOf(ctx, cm, client.InNamespace(w.namespace), client.MatchingLabels{"l": label})
-		return "delete all of " + label, err
+		items, err := meta.ExtractList(list)
+		if err != nil {
+			w.fail("list %s: %v", reader, err)
+			return
+		}
+		for _, item := range items {
+			w.listed(reader, label, item.(client.Object), found)
+		}
+		if list.GetContinue() == "" {
+			break
+		}
+	}
+	w.notListed(reader, label, found)
+}
+
+// listed checks an object in a list.
+func (w *worker) listed(reader, label string, obj client.Object, found map[string]bool) {
+	name := obj.GetName()
+	if name == "kube-root-ca.crt" {
+		return
+	}
+	if found[name] {
+		w.fail("list %s shows %s twice", reader, name)
+	}
+	found[name] = true
+	if label != "" && obj.GetLabels()["l"] != label {
+		w.fail("a list by label %s shows %s with label %s", label, name, obj.GetLabels()["l"])
+	}
+	n := ""
+	if m, ok := obj.(*corev1.ConfigMap); ok {
+		n = m.Data["n"]
+	}
+	w.seen(reader, "list", name, stateOf(obj, n))
+}
+
+// notListed checks that a missing object can be absent or have another label.
+func (w *worker) notListed(reader, label string, found map[string]bool) {
+	for name, h := range w.keys {
+		if found[name] {
+			continue
+		}
+		if label == "" {
+			w.seen(reader, "list", name, state{absent: true})
+			continue
+		}
+		ok := false
+		for _, s := range h.states[h.oldest[reader]:] {
+			ok = ok || s.absent || s.label != label
+		}
+		if !ok {
+			w.fail("a list %s by label %s lacks %s, which is %v", reader, label, name, h.states[h.oldest[reader]:])
+		}
+	}
+}
+
+// awaitLast waits until the cache contains the last state of all objects, in every form.
+func (w *worker) awaitLast(ctx context.Context) {
+	for name, h := range w.keys {
+		last := h.states[len(h.states)-1]
+		m := &corev1.ConfigMap{}
+		u := shape{configMapKind, apiutil.Unstructured}.object("", "").(*unstructured.Unstructured)
+		part := shape{configMapKind, apiutil.Metadata}.object("", "")
+		w.awaitState(ctx, typed, name, m, last, func() string { return m.Data["n"] })
+		w.awaitState(ctx, metadata, name, part, last, func() string { return last.n })
+		w.awaitState(ctx, untyped, name, u, last, func() string {
+			n, _, _ := unstructured.NestedString(u.Object, "data", "n")
+			return n
+		})
+	}
+}
+
+// awaitState waits until a reader sees the last state of an object.
+func (w *worker) awaitState(ctx context.Context, reader, name string, into client.Object, last state, n func() string) {
+	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		now := state{absent: true}
+		err := w.mine.Get(ctx, types.NamespacedName{Namespace: w.id, Name: name}, into)
+		if err == nil {
+			now = stateOf(into, n())
+		} else if !apierrors.IsNotFound(err) {
+			w.fail("get %s %s at the end: %v", reader, name, err)
+			return
+		}
+		if now == last {
+			return
+		}
+		if time.Now().After(deadline) {
+			w.fail("the last state of %s is %v, the cache has %v for the reader %s", name, last, now, reader)
+			return
+		}
 	}
 }

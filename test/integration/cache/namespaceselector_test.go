@@ -55,11 +55,11 @@ func (h heldEvents) Read(p []byte) (int, error) {
 // just created a matching namespace must read its own writes there, even before that event arrives.
 func TestOwnNamespaceIsReadBeforeItsEvent(t *testing.T) {
 	t.Parallel()
-	selected, ctx := map[string]string{"selected-by": createNamespace(t)}, t.Context()
+	selected, ctx := map[string]string{"selected-by": namespace(t)}, t.Context()
 	var held atomic.Bool
 	cfg := rest.CopyConfig(config)
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return lateNamespaces{next, &held} })
-	c := startCluster(t, cfg, func(o *cluster.Options) {
+	c := start(t, cfg, func(o *cluster.Options) {
 		o.Cache.NamespaceSelector = labels.SelectorFromSet(selected)
 	}).GetClient()
 	countConfigMaps := func(opts ...client.ListOption) int {

@@ -22,7 +22,7 @@ import (
 func TestOptionalVersionIsNoLongerServed(t *testing.T) {
 	t.Parallel() // it waits most of the time
 	crd, v1, v2 := installTwoVersions(t, "flanges", "Flange")
-	ns, ctx := createNamespace(t), t.Context()
+	ns, ctx := namespace(t), t.Context()
 	serveV2 := func(served bool) {
 		patch := fmt.Appendf(nil, `[{"op":"replace","path":"/spec/versions/1/served","value":%t}]`, served)
 		must(t, live.Patch(ctx, crd, client.RawPatch(types.JSONPatchType, patch)))
@@ -33,13 +33,13 @@ func TestOptionalVersionIsNoLongerServed(t *testing.T) {
 	err := builder.ControllerManagedBy(mgr).
 		Named("optional").
 		Watches(v2.empty(), &handler.EnqueueRequestForObject{}, builder.Optional).
-		Complete(sendKeysTo(nil)) // the reconciles do not matter
+		Complete(counted(nil)) // the reconciles do not matter
 	must(t, err)
 	events := recordEvents(t, mgr, v2, client.MatchingLabels{"of": ns})
-	expectElements(t, "at the start", events.take(t, 1), "add "+ns+"/one")
+	want(t, "at the start", events.take(t, 1), "add "+ns+"/one")
 
 	serveV2(false)
-	eventually(t, resumeTimeout, "reads no longer find v2", func() bool {
+	eventually(t, resumes, "reads no longer find v2", func() bool {
 		return meta.IsNoMatchError(mgr.GetCache().List(ctx, v2.list()))
 	})
 	expect.Equal(t, "events while the object exists", events.take(t, 0), nil)
@@ -47,5 +47,5 @@ func TestOptionalVersionIsNoLongerServed(t *testing.T) {
 	// A deletion in the meantime is reported when v2 is back.
 	must(t, live.Delete(ctx, v1.object(ns, "one")))
 	serveV2(true)
-	expectElements(t, "when the version is back", events.take(t, 1), "delete "+ns+"/one")
+	want(t, "when the version is back", events.take(t, 1), "delete "+ns+"/one")
 }

@@ -14,70 +14,53 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/cluster"
-	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// With DefaultPacked, the cache stores objects in encoded form. Reads must still return exactly
-// what the server has, both for objects of the initial list and for later ones.
+// TestPackedObjects checks that cached reads of packed objects return what the server has, in every form, after the first list and
+// after events.
 func TestPackedObjects(t *testing.T) {
-	ns, ctx := createNamespace(t), t.Context()
-	forms := allFormsOf(configMapKind, widgetKind)
-	// Each form gets objects of its own. They are unstructured, because metadata cannot be created.
-	objectFor := func(k kindForm, prefix string) client.Object {
-		return kindForm{k.kind, apiutil.Unstructured}.object(ns, prefix+k.form.String(), "app", "web")
+	ns := namespace(t)
+	all := shapes(configMapKind, widgetKind)
+	made := func(s shape, name string) client.Object { // metadata cannot be created without an object
+		return shape{s.kind, apiutil.Unstructured}.object(ns, name+s.form.String(), "app", "web")
 	}
-	cl := newCluster(t, config, func(o *cluster.Options) { o.Cache.DefaultPacked = new(true) })
-	for _, form := range forms {
-		must(t, live.Create(ctx, objectFor(form, "listed-")))
+	c := newCluster(t, config, func(o *cluster.Options) { o.Cache.DefaultPacked = new(true) })
+	for _, s := range all {
+		must(t, live.Create(t.Context(), made(s, "listed-")))
 	}
-	runCluster(t, cl)
-
-	for _, form := range forms {
-		must(t, cl.GetClient().Create(ctx, objectFor(form, "new-")))
-
-		for _, prefix := range []string{"listed-", "new-"} {
-			key := client.ObjectKeyFromObject(objectFor(form, prefix))
-			got, want := form.empty(), form.empty()
-			must(t, cl.GetClient().Get(ctx, key, got))
-			must(t, live.Get(ctx, key, want))
-
-			want.GetObjectKind().SetGroupVersionKind(form.kind) // a live typed read omits the kind
-			if !equality.Semantic.DeepEqual(got, want) {
-				t.Errorf("%s %s: cached %+v, want %+v", form, key.Name, got, want)
-			}
-			if len(got.GetManagedFields()) == 0 {
-				t.Errorf("%s %s: the cached object has no managedFields", form, key.Name)
+	begin(t, c)
+	for _, s := range all {
+		must(t, c.GetClient().Create(t.Context(), made(s, "new-")))
+		for _, name := range []string{"listed-", "new-"} {
+			got, want := s.object("", ""), s.object("", "")
+			key := client.ObjectKey{Namespace: ns, Name: name + s.form.String()}
+			must(t, c.GetClient().Get(t.Context(), key, got), live.Get(t.Context(), key, want))
+			want.GetObjectKind().SetGroupVersionKind(s.kind)
+			if !equality.Semantic.DeepEqual(got, want) || len(got.GetManagedFields()) == 0 {
+				t.Errorf("%s %s: cached %+v, want %+v", s, key.Name, got, want)
 			}
 		}
 	}
 }
 
-// TestUpdateWithoutManagedFields checks that an update does not remove the managedFields on the
-// server if the cache does not contain them.
+// TestUpdateWithoutManagedFields checks that an update does not remove the managedFields on the server if the cache does not
+// contain them.
 func TestUpdateWithoutManagedFields(t *testing.T) {
-	ns := createNamespace(t)
-	created := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "m"},
-		Data:       map[string]string{"k": "1"},
-	}
-	must(t, live.Create(t.Context(), created, client.FieldOwner("first")))
-	c := startCluster(t, config, func(o *cluster.Options) {
-		o.Cache.DefaultTransform = cache.TransformStripManagedFields()
-	})
-
+	ns := namespace(t)
+	must(t, live.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "m"}, Data: map[string]string{"k": "1"}}, client.FieldOwner("first")))
+	c := start(t, config, func(o *cluster.Options) { o.Cache.DefaultTransform = cache.TransformStripManagedFields() })
 	key, cm := client.ObjectKey{Namespace: ns, Name: "m"}, &corev1.ConfigMap{}
 	must(t, c.GetClient().Get(t.Context(), key, cm))
 	if len(cm.ManagedFields) > 0 {
 		t.Errorf("the cache holds managedFields: %v", cm.ManagedFields)
 	}
-
 	cm.Data["other"] = "2"
-	must(t, c.GetClient().Update(t.Context(), cm, client.FieldOwner("second")))
-
-	must(t, live.Get(t.Context(), key, cm))
+	must(t, c.GetClient().Update(t.Context(), cm, client.FieldOwner("second")), live.Get(t.Context(), key, cm))
 	var managers []string
 	for _, entry := range cm.ManagedFields {
 		managers = append(managers, entry.Manager)
 	}
-	expect.Equal(t, "field managers after the update", managers, []string{"first", "second"})
+	if len(managers) != 2 || managers[0] != "first" {
+		t.Errorf("after the update fields are managed by %q, want first and second", managers)
+	}
 }

@@ -72,7 +72,7 @@ func TestApplyIsSentAfterAnotherWithAHiddenChange(t *testing.T) {
 				client.ForceOwnership, client.FieldValidation("Strict")))
 		},
 		"whose answer is lost": func(f *skipFixture) {
-			f.loseResponse.Store(true)
+			f.loseAnswer.Store(true)
 			err := f.apply(f.client, f.object(withNull), maySkip)
 			expect.ErrorIs(f.t, "Apply", err, errAnswerLost)
 		},

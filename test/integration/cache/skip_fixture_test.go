@@ -34,9 +34,9 @@ type skipFixture struct {
 	template  string  // see skipTemplates
 	desired   choices // the object of the template that the operator wants
 
-	client       client.Client
-	requests     atomic.Int64 // since restartClient
-	loseResponse atomic.Bool  // of the next request
+	client     client.Client
+	requests   atomic.Int64 // since restartClient
+	loseAnswer atomic.Bool  // of the next request
 
 	skipped             int // the skipped writes that writeAndVerifySkip has seen
 	skippedAfterRestart int // of these, the applies of a client that had not sent anything yet
@@ -50,8 +50,8 @@ const (
 func newSkipFixture(t *testing.T, cachedAs apiutil.Form, template string) *skipFixture {
 	f := &skipFixture{
 		t:         t,
-		cluster:   startCluster(t, config),
-		namespace: createNamespace(t),
+		cluster:   start(t, config),
+		namespace: namespace(t),
 		typed:     cachedAs == apiutil.Typed,
 		template:  template,
 	}
@@ -69,7 +69,7 @@ func (f *skipFixture) restartClient() {
 		return promhttp.RoundTripperFunc(func(r *http.Request) (*http.Response, error) {
 			f.requests.Add(1)
 			answer, err := next.RoundTrip(r)
-			if err == nil && f.loseResponse.Swap(false) {
+			if err == nil && f.loseAnswer.Swap(false) {
 				return nil, errors.Join(errAnswerLost, answer.Body.Close())
 			}
 			return answer, err

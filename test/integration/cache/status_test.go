@@ -9,122 +9,112 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // phaseOf and setPhase get and set the status of a Widget in any form.
-func phaseOf(t *testing.T, widget client.Object) string {
+func phaseOf(t *testing.T, w client.Object) string {
 	t.Helper()
-	if typed, ok := widget.(*Widget); ok {
+	if typed, ok := w.(*Widget); ok {
 		return typed.Status.Phase
 	}
-	phase, _, err := unstructured.NestedString(widget.(*unstructured.Unstructured).Object, "status", "phase")
+	phase, _, err := unstructured.NestedString(w.(*unstructured.Unstructured).Object, "status", "phase")
 	must(t, err)
 	return phase
 }
 
-func setPhase(t *testing.T, widget client.Object, phase string) {
+func setPhase(t *testing.T, w client.Object, phase string) {
 	t.Helper()
-	if typed, ok := widget.(*Widget); ok {
+	if typed, ok := w.(*Widget); ok {
 		typed.Status.Phase = phase
 		return
 	}
-	must(t, unstructured.SetNestedField(widget.(*unstructured.Unstructured).Object, phase, "status", "phase"))
+	must(t, unstructured.SetNestedField(w.(*unstructured.Unstructured).Object, phase, "status", "phase"))
 }
 
-// TestCachedReadAfterStatusInMemory checks that the server's response overwrites a status that was
-// only changed in memory. After each step, the cache must return the server's object, although
-// there are no events.
+// TestCachedReadAfterStatusInMemory checks that the server's response overwrites a status that was only changed in memory. After
+// each step, the cache must return the server's object, although there are no events.
 func TestCachedReadAfterStatusInMemory(t *testing.T) {
-	writes := map[string]mainResourceWrite{
-		"update with a finalizer":  {addFinalizer: true},
-		"patch with a finalizer":   {patch: true, addFinalizer: true},
-		"patch of only the status": {patch: true},
-	}
-	for name, write := range writes {
-		for _, form := range []kindForm{typedWidget, unstructuredWidget} {
-			t.Run(name+" "+form.String(), func(t *testing.T) { testStatusInMemory(t, form, write) })
+	copied := func(w client.Object) client.Object { return w.DeepCopyObject().(client.Object) }
+	for name, write := range map[string]func(c client.Client, w, before client.Object) error{
+		"A": func(c client.Client, w, _ client.Object) error {
+			w.SetFinalizers([]string{finalizer})
+			return c.Update(t.Context(), w)
+		},
+		"B": func(c client.Client, w, before client.Object) error {
+			w.SetFinalizers([]string{finalizer})
+			return c.Patch(t.Context(), w, client.MergeFrom(before))
+		},
+		"C": func(c client.Client, w, before client.Object) error {
+			return c.Patch(t.Context(), w, client.MergeFrom(before))
+		},
+	} {
+		for _, s := range []shape{{widgetKind, apiutil.Typed}, {widgetKind, apiutil.Unstructured}} {
+			t.Run(name+" "+s.String(), func(t *testing.T) {
+				c, w := heldWidget(t, s)
+				before := copied(w)
+				setPhase(t, w, "Ready")
+				must(t, write(c, w, before))
+				sameAsLive(t, "after the write", c, w)
+				if phaseOf(t, w) != "" {
+					t.Errorf("the phase in memory is %q, the server's response has none", phaseOf(t, w))
+				}
+				if same := w.GetResourceVersion() == before.GetResourceVersion(); same != (name == "C") {
+					t.Errorf("the version is %s after %s", w.GetResourceVersion(), before.GetResourceVersion())
+				}
+				must(t, c.Status().Update(t.Context(), w))
+				sameAsLive(t, "after the status", c, w)
+				if phaseOf(t, w) != "" {
+					t.Errorf("the phase stored is %q", phaseOf(t, w))
+				}
+				// Save the status, update the object, and restore the status: it is stored without a conflict.
+				before = copied(w)
+				setPhase(t, w, "Ready")
+				saved := phaseOf(t, w)
+				must(t, write(c, w, before))
+				sameAsLive(t, "after the second write", c, w)
+				setPhase(t, w, saved)
+				must(t, c.Status().Update(t.Context(), w))
+				sameAsLive(t, "after the saved status", c, w)
+				if phaseOf(t, w) != "Ready" {
+					t.Errorf("the stored phase is %q, not the restored one", phaseOf(t, w))
+				}
+				must(t, c.Status().Patch(t.Context(), w, client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Done"}}`))))
+				sameAsLive(t, "after a patch of the status", c, w)
+			})
 		}
 	}
 }
 
-// mainResourceWrite is a write that does not use the status subresource.
-type mainResourceWrite struct {
-	patch        bool // instead of an update
-	addFinalizer bool // without it, the write changes nothing on the server
-}
-
-func testStatusInMemory(t *testing.T, form kindForm, write mainResourceWrite) {
-	ctx := t.Context()
-	c, widget := createWidgetWithoutEvents(t, form)
-	setReadyAndWrite := func() error {
-		before := widget.DeepCopyObject().(client.Object)
-		setPhase(t, widget, "Ready")
-		if write.addFinalizer {
-			widget.SetFinalizers([]string{finalizer})
-		}
-		if write.patch {
-			return c.Patch(ctx, widget, client.MergeFrom(before))
-		}
-		return c.Update(ctx, widget)
-	}
-
-	// The server ignores the status, and its response resets the one in memory.
-	oldVersion := widget.GetResourceVersion()
-	must(t, setReadyAndWrite())
-	expectSameAsServer(t, "after the write", c, widget)
-	expect.Equal(t, "phase after the write", phaseOf(t, widget), "")
-	expect.Equal(t, "the version has changed", widget.GetResourceVersion() != oldVersion, write.addFinalizer)
-
-	// A status update thus comes too late.
-	must(t, c.Status().Update(ctx, widget))
-	expectSameAsServer(t, "after the status update", c, widget)
-	expect.Equal(t, "phase after the status update", phaseOf(t, widget), "")
-
-	// A status that is set again after the write is stored without a conflict.
-	must(t, setReadyAndWrite())
-	expectSameAsServer(t, "after the second write", c, widget)
-	setPhase(t, widget, "Ready")
-	must(t, c.Status().Update(ctx, widget))
-	expectSameAsServer(t, "after the second status update", c, widget)
-	expect.Equal(t, "phase after the second status update", phaseOf(t, widget), "Ready")
-
-	must(t, c.Status().Patch(ctx, widget, mergePatch(`{"status":{"phase":"Done"}}`)))
-	expectSameAsServer(t, "after a patch of the status", c, widget)
-}
-
-// createWidgetWithoutEvents creates a Widget with a client whose cache is synced and then gets no
-// events.
-func createWidgetWithoutEvents(t *testing.T, form kindForm) (client.Client, client.Object) {
+// heldWidget creates a Widget with a client whose cache is synced and then gets no events.
+func heldWidget(t *testing.T, s shape) (client.Client, client.Object) {
 	t.Helper()
-	held, watches := withFaults(config)
-	c, ns := startCluster(t, held).GetClient(), createNamespace(t)
-	expectElements(t, "at the beginning", form.listKeys(t, c, client.InNamespace(ns)))
+	held, watches := heldWatches(config)
+	c, ns := start(t, held).GetClient(), namespace(t)
+	want(t, "at the beginning", s.listed(t, c, client.InNamespace(ns)))
 	watches.hold()
 	t.Cleanup(watches.release)
-
-	widget := form.object(ns, "w")
-	must(t, c.Create(t.Context(), widget))
-	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(widget), widget))
-	return c, widget
+	w := s.object(ns, "w")
+	must(t, c.Create(t.Context(), w))
+	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(w), w))
+	return c, w
 }
 
-// expectSameAsServer checks that a cached read and a live read return the object in memory.
-func expectSameAsServer(t *testing.T, when string, c client.Client, widget client.Object) {
+// sameAsLive checks that a cached read and a live read return the object in memory.
+func sameAsLive(t *testing.T, when string, c client.Client, w client.Object) {
 	t.Helper()
-	cached, stored := widget.DeepCopyObject().(client.Object), widget.DeepCopyObject().(client.Object)
-	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(widget), cached))
-	must(t, live.Get(t.Context(), client.ObjectKeyFromObject(widget), stored))
-	for _, obj := range []runtime.Object{cached, stored} { // a typed object may lack its kind
-		obj.GetObjectKind().SetGroupVersionKind(widget.GetObjectKind().GroupVersionKind())
+	cached, now := w.DeepCopyObject().(client.Object), w.DeepCopyObject().(client.Object)
+	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(w), cached), live.Get(t.Context(), client.ObjectKeyFromObject(w), now))
+	for _, obj := range []runtime.Object{cached, now} { // a typed object may lack its kind
+		obj.GetObjectKind().SetGroupVersionKind(w.GetObjectKind().GroupVersionKind())
 	}
-
-	if !equality.Semantic.DeepEqual(cached, stored) {
-		t.Errorf("%s the cache shows\n%+v\nthe server\n%+v", when, cached, stored)
+	if !equality.Semantic.DeepEqual(cached, now) {
+		t.Errorf("%s the cache shows\n%+v\nthe server\n%+v", when, cached, now)
 	}
-	if !equality.Semantic.DeepEqual(widget, stored) {
-		t.Errorf("%s the object in memory is\n%+v\nthe server's\n%+v", when, widget, stored)
+	if !equality.Semantic.DeepEqual(w, now) {
+		t.Errorf("%s the object in memory is\n%+v\nthe server's\n%+v", when, w, now)
 	}
 }

@@ -43,10 +43,10 @@ func hide(obj any) (any, error) {
 // createAndCacheTransformed creates obj, and returns a cluster whose cache has the transform hide.
 func createAndCacheTransformed(t *testing.T, obj client.Object) cluster.Cluster {
 	t.Helper()
-	obj.SetNamespace(createNamespace(t))
+	obj.SetNamespace(namespace(t))
 	obj.SetName("large")
 	must(t, live.Create(t.Context(), obj))
-	return startCluster(t, config, func(o *cluster.Options) { o.Cache.DefaultTransform = hide })
+	return start(t, config, func(o *cluster.Options) { o.Cache.DefaultTransform = hide })
 }
 
 // A changeWriter calls change, which changes obj, and then writes obj.

@@ -71,9 +71,8 @@ func addWidget(s *runtime.Scheme) error {
 	return nil
 }
 
-// newCRD returns the CRD of a kind with the schema of Widget.
-func newCRD(plural, kind string) *apiextensionsv1.CustomResourceDefinition {
-	type properties = map[string]apiextensionsv1.JSONSchemaProps
+// definition returns the CRD of a kind with the schema of Widget.
+func definition(plural, kind string) *apiextensionsv1.CustomResourceDefinition {
 	return &apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: plural + "." + widgetKind.Group},
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
@@ -83,17 +82,15 @@ func newCRD(plural, kind string) *apiextensionsv1.CustomResourceDefinition {
 				Name: "v1", Served: true, Storage: true,
 				Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{
 					Type: "object",
-					Properties: properties{
-						"spec": {Type: "object", Properties: properties{
+					Properties: map[string]apiextensionsv1.JSONSchemaProps{
+						"spec": {Type: "object", Properties: map[string]apiextensionsv1.JSONSchemaProps{
 							"size": {Type: "integer"}, "big": {Type: "integer", Format: "int64"},
 							"extra": {Type: "object", XPreserveUnknownFields: new(true)},
 						}},
-						"status": {Type: "object", Properties: properties{"phase": {Type: "string"}}},
+						"status": {Type: "object", Properties: map[string]apiextensionsv1.JSONSchemaProps{"phase": {Type: "string"}}},
 					},
 				}},
-				Subresources: &apiextensionsv1.CustomResourceSubresources{
-					Status: &apiextensionsv1.CustomResourceSubresourceStatus{},
-				},
+				Subresources: &apiextensionsv1.CustomResourceSubresources{Status: &apiextensionsv1.CustomResourceSubresourceStatus{}},
 			}},
 		},
 	}

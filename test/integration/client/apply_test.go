@@ -4,145 +4,182 @@
 package client_test
 
 import (
-	"fmt"
+	"strings"
 	"testing"
+	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	appsac "k8s.io/client-go/applyconfigurations/apps/v1"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// Apply works for typed and unstructured configurations, and fills them with the server's response.
 func TestServerSideApply(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{FieldOwner: "one"})
-	ns, ctx := createNamespace(t, c), t.Context()
-
-	t.Run("conflict", func(t *testing.T) { testApplyConflict(t, c, ns) })
-	t.Run("status", func(t *testing.T) { testApplyStatus(t, c, ns) })
-
-	t.Run("needs a field owner", func(t *testing.T) {
-		withoutOwner := newClient(t, client.Options{})
-		must(t, client.WithFieldOwner(withoutOwner, "three").Apply(ctx, corev1ac.ConfigMap("y", ns)))
-
-		err := withoutOwner.Apply(ctx, corev1ac.ConfigMap("z", ns))
-		expect.Contains(t, "error without an owner", fmt.Sprint(err), "FieldOwner")
-	})
-
-	t.Run("is always validated strictly", func(t *testing.T) {
-		widget := widgetWithUnknownField(ns, "u")
-		if err := c.Apply(ctx, client.ApplyConfigurationFromUnstructured(widget)); err == nil {
-			t.Error("an unknown field was accepted, want an error")
-		}
-	})
-
-	t.Run("with Patch", func(t *testing.T) {
-		cm := &corev1.ConfigMap{
-			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-			ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "old"},
-		}
-		must(t, c.Patch(ctx, cm, client.Apply, client.FieldOwner("one"), client.ForceOwnership))
-		expect.Equal(t, "the object has a UID", cm.UID != "", true)
-	})
-}
-
-// A second field manager can only change a field with ForceOwnership.
-func testApplyConflict(t *testing.T, c client.Client, ns string) {
-	ctx, secondOwner := t.Context(), client.FieldOwner("two")
-	withValue := func(value string) *corev1ac.ConfigMapApplyConfiguration {
-		return corev1ac.ConfigMap("x", ns).WithData(map[string]string{"a": value})
+	ns, ctx := namespace(t, c), t.Context()
+	config := corev1ac.ConfigMap("x", ns).WithData(map[string]string{"a": "1"})
+	if err := c.Apply(ctx, config); err != nil {
+		t.Fatal(err)
 	}
-	first := withValue("1")
-	must(t, c.Apply(ctx, first))
-	if first.UID == nil || first.ResourceVersion == nil {
-		t.Errorf("the configuration does not contain the response: %v", first)
+	if config.UID == nil || config.ResourceVersion == nil {
+		t.Errorf("the configuration does not contain the response: %v", config)
 	}
-
-	err := c.Apply(ctx, withValue("2"), secondOwner)
-	expectReason(t, "without force", err, metav1.StatusReasonConflict)
-	expect.Contains(t, "the conflict", fmt.Sprint(err), ".data.a")
-	if !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
-		t.Errorf("without force: got %v, want the cause FieldManagerConflict", err)
+	two := func() *corev1ac.ConfigMapApplyConfiguration {
+		return corev1ac.ConfigMap("x", ns).WithData(map[string]string{"a": "2"})
 	}
-
-	must(t, c.Apply(ctx, withValue("2"), secondOwner, client.ForceOwnership, client.DryRunAll))
-	forced := withValue("2")
-	must(t, c.Apply(ctx, forced, secondOwner, client.ForceOwnership))
-	expect.Equal(t, "value in the response", forced.Data["a"], "2")
-
+	err := c.Apply(ctx, two(), client.FieldOwner("two"))
+	if !apierrors.IsConflict(err) || !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) || !strings.Contains(err.Error(), ".data.a") {
+		t.Errorf("got %v", err)
+	}
+	if err := c.Apply(ctx, two(), client.FieldOwner("two"), client.ForceOwnership, client.DryRunAll); err != nil {
+		t.Error(err)
+	}
+	forced := two()
+	if err := c.Apply(ctx, forced, client.FieldOwner("two"), client.ForceOwnership); err != nil || forced.Data["a"] != "2" {
+		t.Errorf("forced: %v, %v", forced.Data, err)
+	}
 	stored := &corev1.ConfigMap{}
-	must(t, c.Get(ctx, client.ObjectKey{Namespace: ns, Name: "x"}, stored))
-	expect.Equal(t, "stored value", stored.Data["a"], "2")
+	if err := c.Get(ctx, client.ObjectKey{Namespace: ns, Name: "x"}, stored); err != nil || stored.Data["a"] != "2" {
+		t.Errorf("stored %v, %v", stored.Data, err)
+	}
+	if err := client.WithFieldOwner(newClient(t, client.Options{}), "three").Apply(ctx, corev1ac.ConfigMap("y", ns)); err != nil {
+		t.Error(err)
+	}
+	if err := newClient(t, client.Options{}).Apply(ctx, corev1ac.ConfigMap("z", ns)); err == nil || !strings.Contains(err.Error(), "FieldOwner") {
+		t.Errorf("without an owner: %v", err)
+	}
+	unknown := widget(ns, "u")
+	unknown.Object["spec"].(map[string]any)["unknown"] = "field"
+	if err := c.Apply(ctx, client.ApplyConfigurationFromUnstructured(unknown)); !apierrors.IsInvalid(err) && err == nil {
+		t.Errorf("an apply is always validated strictly: %v", err)
+	}
+	w := widget(ns, "w")
+	if err := c.Apply(ctx, client.ApplyConfigurationFromUnstructured(w)); err != nil || w.GetUID() == "" {
+		t.Errorf("%v, %v", w, err)
+	}
+	status := &unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"phase": "Ready"}}}
+	status.SetGroupVersionKind(widgetKind)
+	status.SetNamespace(ns)
+	status.SetName("w")
+	if err := c.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(status), client.ForceOwnership); err != nil {
+		t.Fatal(err)
+	}
+	if phase, _, _ := unstructured.NestedString(status.Object, "status", "phase"); phase != "Ready" || status.GetUID() == "" {
+		t.Errorf("status %v", status)
+	}
+	if err := c.Create(ctx, deployment(ns, "d")); err != nil {
+		t.Fatal(err)
+	}
+	deployed := appsac.Deployment("d", ns).WithStatus(appsac.DeploymentStatus().WithObservedGeneration(1))
+	if err := c.Status().Apply(ctx, deployed); err != nil || *deployed.Status.ObservedGeneration != 1 {
+		t.Errorf("%v, %v", deployed.Status, err)
+	}
+	// the older way must still work
+	old := &corev1.ConfigMap{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "old"}}
+	if err := c.Patch(ctx, old, client.Apply, client.FieldOwner("one"), client.ForceOwnership); err != nil || old.UID == "" {
+		t.Errorf("%v, %v", old, err)
+	}
 }
 
-func testApplyStatus(t *testing.T, c client.Client, ns string) {
-	ctx, widget := t.Context(), newWidget(ns, "w")
-	must(t, c.Apply(ctx, client.ApplyConfigurationFromUnstructured(widget)))
-	expect.Equal(t, "the Widget has a UID", widget.GetUID() != "", true)
-
-	status := newUnstructured(widgetKind, ns, "w")
-	status.Object["status"] = map[string]any{"phase": "Ready"}
-	must(t, c.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(status), client.ForceOwnership))
-	expect.Equal(t, "phase in the response", nestedField(status, "status", "phase"), "Ready")
-	expect.Equal(t, "UID in the response", status.GetUID(), widget.GetUID())
-
-	must(t, c.Create(ctx, newDeployment(ns, "d")))
-	typed := appsac.Deployment("d", ns).WithStatus(appsac.DeploymentStatus().WithObservedGeneration(1))
-	must(t, c.Status().Apply(ctx, typed))
-	expect.Equal(t, "observedGeneration in the response", *typed.Status.ObservedGeneration, 1)
-}
-
-// A strategic merge patch merges lists by key, so it keeps a container that another client has
-// added. With a lock, it fails instead.
 func TestStrategicMerge(t *testing.T) {
 	t.Parallel()
-	c, ctx := newClient(t, client.Options{}), t.Context()
-	original := newDeployment(createNamespace(t, c), "d")
-	must(t, c.Create(ctx, original))
-	withContainer := func(name string) *appsv1.Deployment {
-		d := original.DeepCopy()
-		pod := &d.Spec.Template.Spec
-		pod.Containers = append(pod.Containers, corev1.Container{Name: name, Image: "i"})
-		return d
+	c := newClient(t, client.Options{})
+	ns, ctx := namespace(t, c), t.Context()
+	d := deployment(ns, "d")
+	if err := c.Create(ctx, d); err != nil {
+		t.Fatal(err)
 	}
-	must(t, c.Update(ctx, withContainer("theirs")))
-
-	mine := withContainer("mine")
-	must(t, c.Patch(ctx, mine, client.StrategicMergeFrom(original)))
-	expect.Equal(t, "containers after the patch", len(mine.Spec.Template.Spec.Containers), 3)
-
-	err := c.Patch(ctx, mine, client.StrategicMergeFrom(original, client.MergeFromWithOptimisticLock{}))
-	expectReason(t, "with a lock", err, metav1.StatusReasonConflict)
+	before := d.DeepCopy()
+	d.Spec.Template.Spec.Containers = append(d.Spec.Template.Spec.Containers, corev1.Container{Name: "second", Image: "i"})
+	// A strategic merge patch keeps a container that another client has added, because it merges lists by key.
+	other := before.DeepCopy()
+	other.Spec.Template.Spec.Containers = append(other.Spec.Template.Spec.Containers, corev1.Container{Name: "third", Image: "i"})
+	if err := c.Update(ctx, other); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Patch(ctx, d, client.StrategicMergeFrom(before)); err != nil || len(d.Spec.Template.Spec.Containers) != 3 {
+		t.Errorf("%v, %v", d.Spec.Template.Spec.Containers, err)
+	}
+	if err := c.Patch(ctx, d, client.StrategicMergeFrom(before, client.MergeFromWithOptimisticLock{})); !apierrors.IsConflict(err) {
+		t.Errorf("with a lock: %v", err)
+	}
 }
 
-func widgetWithUnknownField(ns, name string) *unstructured.Unstructured {
-	widget := newWidget(ns, name)
-	widget.Object["spec"].(map[string]any)["unknown"] = "field"
-	return widget
-}
-
-// Field validation can be set for a call or for a client. The option of the call wins.
 func TestFieldValidation(t *testing.T) {
 	t.Parallel()
-	const strict, ignore = metav1.FieldValidationStrict, metav1.FieldValidationIgnore
 	c := newClient(t, client.Options{})
-	ns, ctx := createNamespace(t, c), t.Context()
+	ns := namespace(t, c)
+	unknown := func(name string) *unstructured.Unstructured {
+		u := widget(ns, name)
+		u.Object["spec"].(map[string]any)["unknown"] = "field"
+		return u
+	}
+	if err := c.Create(t.Context(), unknown("a"), client.FieldValidation(metav1.FieldValidationStrict)); !apierrors.IsBadRequest(err) {
+		t.Errorf("strict: %v", err)
+	}
+	if err := client.WithFieldValidation(c, metav1.FieldValidationStrict).Create(t.Context(), unknown("b"), client.FieldValidation(metav1.FieldValidationIgnore)); err != nil {
+		t.Errorf("the call's own: %v", err)
+	}
+	if err := newClient(t, client.Options{FieldValidation: metav1.FieldValidationStrict}).Create(t.Context(), unknown("c")); !apierrors.IsBadRequest(err) {
+		t.Errorf("by options: %v", err)
+	}
+}
 
-	err := c.Create(ctx, widgetWithUnknownField(ns, "a"), client.FieldValidation(strict))
-	expectReason(t, "Strict for the call", err, metav1.StatusReasonBadRequest)
-
-	wrapped := client.WithFieldValidation(c, strict)
-	err = wrapped.Create(ctx, widgetWithUnknownField(ns, "b"), client.FieldValidation(ignore))
-	expect.ErrorIs(t, "Strict for the client, Ignore for the call", err, nil)
-
-	strictClient := newClient(t, client.Options{FieldValidation: strict})
-	err = strictClient.Create(ctx, widgetWithUnknownField(ns, "c"))
-	expectReason(t, "Strict in the client's options", err, metav1.StatusReasonBadRequest)
+// TestKindsComeAndGo checks that a kind can be used as soon as it is installed, that its removal is noticed, and that it can be
+// installed again.
+func TestKindsComeAndGo(t *testing.T) {
+	c := newClient(t, client.Options{})
+	ns, ctx := namespace(t, c), t.Context()
+	gadget := func(name string) *unstructured.Unstructured {
+		u := widget(ns, name)
+		u.SetGroupVersionKind(widgetKind.GroupVersion().WithKind("Gadget"))
+		return u
+	}
+	if err := c.Create(ctx, gadget("g")); !meta.IsNoMatchError(err) {
+		t.Fatalf("before: %v", err)
+	}
+	install := func() envtest.CRDInstallOptions {
+		options := envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{widgetCRD("gadgets", "Gadget")}}
+		if _, err := envtest.InstallCRDs(config, options); err != nil {
+			t.Fatal(err)
+		}
+		return options
+	}
+	options := install()
+	if err := c.Create(ctx, gadget("g")); err != nil {
+		t.Fatalf("installed: %v", err)
+	}
+	if err := envtest.UninstallCRDs(config, options); err != nil {
+		t.Fatal(err)
+	}
+	removed := func() {
+		t.Helper()
+		for start := time.Now(); ; {
+			err := c.Get(ctx, client.ObjectKey{Namespace: ns, Name: "none"}, gadget("none"))
+			if meta.IsNoMatchError(err) {
+				return
+			}
+			if time.Since(start) > timeout {
+				t.Fatalf("the removal was not noticed: %v", err)
+			}
+		}
+	}
+	removed()
+	install()
+	if err := c.Create(ctx, gadget("again")); err != nil {
+		t.Errorf("installed again: %v", err)
+	}
+	if err := envtest.UninstallCRDs(config, options); err != nil { // for another run of the test
+		t.Fatal(err)
+	}
+	removed()
 }

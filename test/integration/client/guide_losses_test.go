@@ -123,7 +123,7 @@ func TestGuideNilRemovesAField(t *testing.T) {
 	t.Parallel()
 	f := newGuideFixture(t)
 	cm := &unstructured.Unstructured{}
-	cm.SetGroupVersionKind(configMapKind)
+	cm.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMap"))
 	f.must(f.c.Get(t.Context(), f.key, cm))
 	f.annotate("theirs")
 

@@ -75,7 +75,7 @@ type guideFixture struct {
 
 func newGuideFixture(t *testing.T) guideFixture {
 	c := newClient(t, client.Options{FieldOwner: "manager"})
-	f := guideFixture{t, c, client.ObjectKey{Namespace: createNamespace(t, c), Name: "settings"}}
+	f := guideFixture{t, c, client.ObjectKey{Namespace: namespace(t, c), Name: "settings"}}
 	f.must(c.Create(t.Context(), &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: f.key.Namespace, Name: f.key.Name},
 		Data:       map[string]string{"a": "1", "b": "1"},
@@ -146,7 +146,7 @@ func TestGuideFromUpdateToApply(t *testing.T) {
 func TestGuideMovedFieldsGetTheirDefaults(t *testing.T) {
 	t.Parallel()
 	f, ctx := newGuideFixture(t), t.Context()
-	d := newDeployment(f.key.Namespace, "d")
+	d := deployment(f.key.Namespace, "d")
 	d.Spec.Replicas = new(int32(3))
 	f.must(f.c.Create(ctx, d))
 	f.must(moveToApply(ctx, f.c, d))
@@ -168,7 +168,7 @@ func TestGuideApplyAdopts(t *testing.T) {
 
 	// The first owner takes the ConfigMap from nobody, and the second from the first.
 	for _, name := range []string{"first", "second"} {
-		owner := newDeployment(f.key.Namespace, name)
+		owner := deployment(f.key.Namespace, name)
 		f.must(f.c.Create(ctx, owner))
 		if checkOwner(ctx, f.c, f.key, owner) == nil {
 			t.Errorf("checkOwner accepts %s before the apply, want an error", name)

@@ -19,13 +19,13 @@ import (
 func TestSubResourceBodyFromALiteral(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{})
-	ns, ctx := createNamespace(t, c), t.Context()
+	ns, ctx := namespace(t, c), t.Context()
 	literal := func(apiVersion, kind string, spec map[string]any) *unstructured.Unstructured {
 		return &unstructured.Unstructured{
 			Object: map[string]any{"apiVersion": apiVersion, "kind": kind, "spec": spec},
 		}
 	}
-	deployment := newDeployment(ns, "d")
+	deployment := deployment(ns, "d")
 	must(t, c.Create(ctx, deployment))
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "a"}}
 	must(t, c.Create(ctx, account))

@@ -4,7 +4,6 @@
 package client_test
 
 import (
-	"fmt"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -15,218 +14,218 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// unstructuredScale returns a Scale without a name or namespace.
-func unstructuredScale(replicas int64) *unstructured.Unstructured {
-	scale := newUnstructured(scaleKind, "", "")
-	scale.Object["spec"] = map[string]any{"replicas": replicas}
-	return scale
+func widget(ns, name string) *unstructured.Unstructured {
+	u := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"size": int64(1), "big": int64(9007199254740993)}}}
+	u.SetGroupVersionKind(widgetKind)
+	u.SetNamespace(ns)
+	u.SetName(name)
+	return u
 }
 
-var scaleKind = autoscalingv1.SchemeGroupVersion.WithKind("Scale")
-
-func replicasOf(scale *unstructured.Unstructured) int64 {
-	replicas, _, _ := unstructured.NestedInt64(scale.Object, "spec", "replicas")
-	return replicas
-}
-
-// The scale subresource works for typed and unstructured objects, with a Scale in either form.
 func TestScale(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{})
-	ns, ctx, scales := createNamespace(t, c), t.Context(), c.SubResource("scale")
-	widget := newWidget(ns, "w")
-
-	for _, obj := range []client.Object{newDeployment(ns, "d"), widget} {
-		t.Run(fmt.Sprintf("%T", obj), func(t *testing.T) {
-			must(t, c.Create(ctx, obj))
-
-			scale := &autoscalingv1.Scale{}
-			must(t, scales.Get(ctx, obj, scale))
-			expect.Equal(t, "replicas at first", scale.Spec.Replicas, 1)
-
-			scale.Spec.Replicas = 3
-			must(t, scales.Update(ctx, obj, client.WithSubResourceBody(scale)))
-			expect.Equal(t, "replicas after Update", scale.Spec.Replicas, 3)
-			expect.Equal(t, "the Scale has a version", scale.ResourceVersion != "", true)
-
-			before := scale.DeepCopy()
-			scale.Spec.Replicas = 4
-			must(t, scales.Patch(ctx, obj, client.MergeFrom(before), client.WithSubResourceBody(scale)))
-			expect.Equal(t, "replicas after Patch", scale.Spec.Replicas, 4)
-
-			untyped := newUnstructured(scaleKind, "", "")
-			must(t, scales.Get(ctx, obj, untyped))
-			expect.Equal(t, "replicas in an unstructured Scale", replicasOf(untyped), 4)
-		})
+	ns, ctx := namespace(t, c), t.Context()
+	d, w := deployment(ns, "d"), widget(ns, "w")
+	for _, obj := range []client.Object{d, w} {
+		if err := c.Create(ctx, obj); err != nil {
+			t.Fatal(err)
+		}
+		scale := &autoscalingv1.Scale{}
+		if err := c.SubResource("scale").Get(ctx, obj, scale); err != nil || scale.Spec.Replicas != 1 {
+			t.Fatalf("%T: %v, %v", obj, scale, err)
+		}
+		scale.Spec.Replicas = 3
+		if err := c.SubResource("scale").Update(ctx, obj, client.WithSubResourceBody(scale)); err != nil || scale.Spec.Replicas != 3 || scale.ResourceVersion == "" {
+			t.Errorf("%T: %v, %v", obj, scale, err)
+		}
+		before := scale.DeepCopy()
+		scale.Spec.Replicas = 4
+		if err := c.SubResource("scale").Patch(ctx, obj, client.MergeFrom(before), client.WithSubResourceBody(scale)); err != nil || scale.Spec.Replicas != 4 {
+			t.Errorf("%T: %v, %v", obj, scale, err)
+		}
+		// The subresource has another form than the object.
+		open := &unstructured.Unstructured{}
+		open.SetGroupVersionKind(autoscalingv1.SchemeGroupVersion.WithKind("Scale"))
+		if err := c.SubResource("scale").Get(ctx, obj, open); err != nil {
+			t.Errorf("%T: %v", obj, err)
+		} else if n, _, _ := unstructured.NestedInt64(open.Object, "spec", "replicas"); n != 4 {
+			t.Errorf("%T: %v", obj, open)
+		}
 	}
-
-	// No write has rounded the large integer in the Widget.
-	must(t, c.Get(ctx, client.ObjectKeyFromObject(widget), widget))
-	expect.Equal[any](t, "spec.big", nestedField(widget, "spec", "big"), tooBigForFloat)
+	if err := c.Get(ctx, client.ObjectKeyFromObject(w), w); err != nil {
+		t.Fatal(err)
+	}
+	if big, _, _ := unstructured.NestedInt64(w.Object, "spec", "big"); big != 9007199254740993 {
+		t.Errorf("an unchanged number is %d", big)
+	}
 }
 
-// The body of a subresource needs no name or namespace, and no type in the scheme.
+// TestSubResourceBodyWithoutAName checks that the body of a subresource needs no name or namespace, and no type in the scheme.
 func TestSubResourceBodyWithoutAName(t *testing.T) {
 	t.Parallel()
-	onlyApps := runtime.NewScheme()
-	must(t, appsv1.AddToScheme(onlyApps))
-	schemes := map[string]*runtime.Scheme{"default scheme": nil, "scheme without Scale": onlyApps}
-
-	for name, scheme := range schemes {
+	small := runtime.NewScheme()
+	if err := appsv1.AddToScheme(small); err != nil {
+		t.Fatal(err)
+	}
+	for name, scheme := range map[string]*runtime.Scheme{"default scheme": nil, "scheme without Scale": small} {
 		t.Run(name, func(t *testing.T) {
 			c := newClient(t, client.Options{Scheme: scheme})
-			ns, ctx := createNamespace(t, newClient(t, client.Options{})), t.Context()
-			scales, owner := c.SubResource("scale"), client.FieldOwner("me")
-			deployment := newDeployment(ns, "d")
-			must(t, c.Create(ctx, deployment))
-
-			updated := &autoscalingv1.Scale{Spec: autoscalingv1.ScaleSpec{Replicas: 2}}
-			must(t, scales.Update(ctx, deployment, client.WithSubResourceBody(updated)))
-			expect.Equal(t, "name after Update", updated.Name, "d")
-			expect.Equal(t, "replicas after Update", updated.Spec.Replicas, 2)
-
-			patched := unstructuredScale(3)
-			must(t, scales.Patch(ctx, deployment, client.Apply, client.WithSubResourceBody(patched),
-				owner, client.ForceOwnership))
-			expect.Equal(t, "replicas after an apply with Patch", replicasOf(patched), 3)
-
-			applied := unstructuredScale(4)
-			parent := newUnstructured(appsv1.SchemeGroupVersion.WithKind("Deployment"), ns, "d")
-			body := &client.SubResourceApplyOptions{
-				SubResourceBody: client.ApplyConfigurationFromUnstructured(applied),
+			ns, ctx := namespace(t, newClient(t, client.Options{})), t.Context()
+			d := deployment(ns, "d")
+			if err := c.Create(ctx, d); err != nil {
+				t.Fatal(err)
 			}
-			must(t, scales.Apply(ctx, client.ApplyConfigurationFromUnstructured(parent), body,
-				owner, client.ForceOwnership))
-			expect.Equal(t, "replicas after Apply", replicasOf(applied), 4)
+			scale := &autoscalingv1.Scale{Spec: autoscalingv1.ScaleSpec{Replicas: 2}}
+			if err := c.SubResource("scale").Update(ctx, d, client.WithSubResourceBody(scale)); err != nil || scale.Name != "d" || scale.Spec.Replicas != 2 {
+				t.Errorf("update: %v, %v", scale, err)
+			}
+			open := func(kind schema.GroupVersionKind, content map[string]any) *unstructured.Unstructured {
+				u := &unstructured.Unstructured{Object: content}
+				u.SetGroupVersionKind(kind)
+				return u
+			}
+			scaleKind := autoscalingv1.SchemeGroupVersion.WithKind("Scale")
+			patched := open(scaleKind, map[string]any{"spec": map[string]any{"replicas": int64(3)}})
+			err := c.SubResource("scale").Patch(ctx, d, client.Apply, client.WithSubResourceBody(patched), client.FieldOwner("me"), client.ForceOwnership) // the older way must still work
+			if n, _, _ := unstructured.NestedInt64(patched.Object, "spec", "replicas"); err != nil || n != 3 {
+				t.Errorf("apply patch: %v, %v", patched, err)
+			}
+			parent := open(appsv1.SchemeGroupVersion.WithKind("Deployment"), map[string]any{"metadata": map[string]any{"name": "d", "namespace": ns}})
+			applied := open(scaleKind, map[string]any{"spec": map[string]any{"replicas": int64(4)}})
+			err = c.SubResource("scale").Apply(ctx, client.ApplyConfigurationFromUnstructured(parent),
+				&client.SubResourceApplyOptions{SubResourceBody: client.ApplyConfigurationFromUnstructured(applied)}, client.FieldOwner("me"), client.ForceOwnership)
+			if n, _, _ := unstructured.NestedInt64(applied.Object, "spec", "replicas"); err != nil || n != 4 {
+				t.Errorf("apply: %v, %v", applied, err)
+			}
 		})
 	}
 }
 
-// Creating a subresource fills its body with the response.
 func TestToken(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{})
-	ns := createNamespace(t, c)
+	ns := namespace(t, c)
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "s"}}
-	must(t, c.Create(t.Context(), account))
-	request := &authenticationv1.TokenRequest{}
-	request.Spec.ExpirationSeconds = new(int64(3600))
-
-	must(t, c.SubResource("token").Create(t.Context(), account, request))
-
-	if request.Status.Token == "" {
-		t.Errorf("got %v, want a token in its status", request)
+	if err := c.Create(t.Context(), account); err != nil {
+		t.Fatal(err)
+	}
+	token := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: new(int64(3600))}}
+	if err := c.SubResource("token").Create(t.Context(), account, token); err != nil || token.Status.Token == "" {
+		t.Errorf("%v, %v", token, err)
 	}
 }
 
-// The server answers a binding or an eviction with a Status, which must not overwrite the body.
 func TestEvictionAndBinding(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{})
-	ns, ctx := createNamespace(t, c), t.Context()
-	createPod := func(name string) *corev1.Pod {
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}}
-		pod.Spec.Containers = []corev1.Container{{Name: "c", Image: "i"}}
-		must(t, c.Create(ctx, pod))
-		return pod
+	ns, ctx := namespace(t, c), t.Context()
+	pod := func(name string) *corev1.Pod {
+		return &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name},
+			Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "i"}}},
+		}
 	}
-	pod := createPod("p")
-
-	binding := &corev1.Binding{
-		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "p"},
-		Target:     corev1.ObjectReference{Kind: "Node", Name: "n1"},
+	p := pod("p")
+	if err := c.Create(ctx, p); err != nil {
+		t.Fatal(err)
 	}
-	must(t, c.SubResource("binding").Create(ctx, pod, binding))
-	expect.Equal(t, "target of the Binding", binding.Target.Name, "n1")
-	must(t, c.Get(ctx, client.ObjectKeyFromObject(pod), pod))
-	expect.Equal(t, "node of the Pod", pod.Spec.NodeName, "n1")
-
-	// The evicted Pod stays, because its node has no kubelet.
+	binding := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "p"}, Target: corev1.ObjectReference{Kind: "Node", Name: "n1"}}
+	if err := c.SubResource("binding").Create(ctx, p, binding); err != nil || binding.Target.Name != "n1" {
+		t.Errorf("%v, %v", binding, err)
+	}
+	if err := c.Get(ctx, client.ObjectKeyFromObject(p), p); err != nil || p.Spec.NodeName != "n1" {
+		t.Errorf("%v, %v", p.Spec.NodeName, err)
+	}
 	eviction := &policyv1.Eviction{}
-	must(t, c.SubResource("eviction").Create(ctx, pod, eviction, client.DryRunAll))
-	must(t, c.SubResource("eviction").Create(ctx, pod, eviction))
-	must(t, c.Get(ctx, client.ObjectKeyFromObject(pod), pod))
-	expect.Equal(t, "the Pod is being deleted", pod.DeletionTimestamp != nil, true)
-
-	// A subresource can be read into the object itself.
-	other := createPod("other")
-	must(t, c.SubResource("ephemeralcontainers").Get(ctx, other, other))
+	if err := c.SubResource("eviction").Create(ctx, p, eviction, client.DryRunAll); err != nil {
+		t.Error(err)
+	}
+	if err := c.SubResource("eviction").Create(ctx, p, eviction); err != nil {
+		t.Error(err)
+	}
+	if err := client.IgnoreNotFound(c.Get(ctx, client.ObjectKeyFromObject(p), p)); err != nil || p.DeletionTimestamp == nil {
+		t.Errorf("%v, %v", p.DeletionTimestamp, err)
+	}
+	resize := pod("r")
+	if err := c.Create(ctx, resize); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SubResource("ephemeralcontainers").Get(ctx, resize, resize); err != nil {
+		t.Error(err)
+	}
 }
 
-// TestStatusIsOverwrittenInMemory checks that Update and Patch ignore a changed status, and
-// overwrite it in memory with the server's response.
+// TestStatusIsOverwrittenInMemory checks that Update and Patch ignore a changed status, and overwrite it in memory with the
+// server's response.
 func TestStatusIsOverwrittenInMemory(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, client.Options{})
-	ns, ctx := createNamespace(t, c), t.Context()
-	tests := map[string]struct {
-		patch        bool // instead of an update
-		addFinalizer bool // without it, the write changes nothing on the server
-	}{
-		"update":      {addFinalizer: true},
-		"patch":       {patch: true, addFinalizer: true},
-		"status-only": {patch: true},
+	ns, ctx := namespace(t, c), t.Context()
+	phase := func(u *unstructured.Unstructured) string {
+		text, _, _ := unstructured.NestedString(u.Object, "status", "phase")
+		return text
 	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			widget := newWidget(ns, name)
-			must(t, c.Create(ctx, widget))
-			before := widget.DeepCopy()
-			setPhase(t, widget, "Ready")
-			if test.addFinalizer {
-				widget.SetFinalizers([]string{"example.com/f"})
-			}
-
-			if test.patch {
-				must(t, c.Patch(ctx, widget, client.MergeFrom(before)))
-			} else {
-				must(t, c.Update(ctx, widget))
-			}
-
-			expect.Equal(t, "phase in memory", nestedField(widget, "status", "phase"), nil)
-			changed := widget.GetResourceVersion() != before.GetResourceVersion()
-			expect.Equal(t, "the version has changed", changed, test.addFinalizer)
-			checkStatusWrites(t, c, widget)
-		})
+	set := func(u *unstructured.Unstructured, text string) {
+		if err := unstructured.SetNestedField(u.Object, text, "status", "phase"); err != nil {
+			t.Fatal(err)
+		}
 	}
-}
-
-// checkStatusWrites checks that the status subresource does store the phase of a Widget.
-func checkStatusWrites(t *testing.T, c client.Client, widget *unstructured.Unstructured) {
-	ctx, key := t.Context(), client.ObjectKeyFromObject(widget)
-	storedPhase := func() string {
-		stored := newWidget(key.Namespace, key.Name)
-		must(t, c.Get(ctx, key, stored))
-		phase, _, _ := unstructured.NestedString(stored.Object, "status", "phase")
-		return phase
+	stored := func(name string) string {
+		u := widget(ns, name)
+		if err := c.Get(ctx, client.ObjectKeyFromObject(u), u); err != nil {
+			t.Fatal(err)
+		}
+		return phase(u)
 	}
-
-	must(t, c.Status().Update(ctx, widget))
-	expect.Equal(t, "phase after an Update with the overwritten status", storedPhase(), "")
-
-	setPhase(t, widget, "Ready")
-	must(t, c.Status().Update(ctx, widget))
-	expect.Equal(t, "phase after Update", storedPhase(), "Ready")
-
-	locked := client.MergeFromWithOptions(widget.DeepCopy(), client.MergeFromWithOptimisticLock{})
-	setPhase(t, widget, "Done")
-	must(t, c.Status().Patch(ctx, widget, locked))
-	expect.Equal(t, "phase after Patch", storedPhase(), "Done")
-
-	metadata := kindForm{form: apiutil.Metadata, kind: widgetKind}.object(key.Namespace, key.Name)
-	patch := client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Meta"}}`))
-	must(t, c.Status().Patch(ctx, metadata, patch))
-	expect.Equal(t, "phase after a Patch of a metadata object", storedPhase(), "Meta")
-}
-
-func setPhase(t *testing.T, widget *unstructured.Unstructured, phase string) {
-	t.Helper()
-	must(t, unstructured.SetNestedField(widget.Object, phase, "status", "phase"))
+	for name, write := range map[string]func(w, before *unstructured.Unstructured) error{
+		"update": func(w, _ *unstructured.Unstructured) error {
+			w.SetFinalizers([]string{"example.com/f"})
+			return c.Update(ctx, w)
+		},
+		"patch": func(w, before *unstructured.Unstructured) error {
+			w.SetFinalizers([]string{"example.com/f"})
+			return c.Patch(ctx, w, client.MergeFrom(before))
+		},
+		"status-only": func(w, before *unstructured.Unstructured) error { return c.Patch(ctx, w, client.MergeFrom(before)) },
+	} {
+		w := widget(ns, name)
+		if err := c.Create(ctx, w); err != nil {
+			t.Fatal(err)
+		}
+		before := w.DeepCopy()
+		set(w, "Ready")
+		if err := write(w, before); err != nil {
+			t.Fatal(err)
+		}
+		if phase(w) != "" {
+			t.Errorf("%s: phase %q in memory", name, phase(w))
+		}
+		if same := w.GetResourceVersion() == before.GetResourceVersion(); same != (name == "status-only") {
+			t.Errorf("%s: resourceVersion %s after %s", name, w.GetResourceVersion(), before.GetResourceVersion())
+		}
+		if err := c.Status().Update(ctx, w); err != nil || stored(name) != "" {
+			t.Errorf("%s: stored %q, %v", name, stored(name), err)
+		}
+		set(w, "Ready")
+		if err := c.Status().Update(ctx, w); err != nil || stored(name) != "Ready" {
+			t.Errorf("%s: stored %q, %v", name, stored(name), err)
+		}
+		before = w.DeepCopy()
+		set(w, "Done")
+		if err := c.Status().Patch(ctx, w, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil || stored(name) != "Done" {
+			t.Errorf("%s: stored %q, %v", name, stored(name), err)
+		}
+		m := maker{form: apiutil.Metadata, kind: widgetKind}.object(ns, name)
+		if err := c.Status().Patch(ctx, m, client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Meta"}}`))); err != nil || stored(name) != "Meta" {
+			t.Errorf("%s: stored %q, %v", name, stored(name), err)
+		}
+	}
 }

@@ -57,7 +57,7 @@ func awaitLogin(t *testing.T, c client.Client, host string, secret *corev1.Secre
 // The cluster fills a token Secret, and deletes that Secret with its ServiceAccount.
 func TestTokenLastsAsLongAsItsAccount(t *testing.T) {
 	t.Parallel()
-	secret := createTokenSecret(t, c, createNamespace(t))
+	secret := createTokenSecret(t, c, namespace(t))
 	awaitLogin(t, c, env.Config.Host, secret)
 
 	account := &corev1.ServiceAccount{ObjectMeta: objectMeta(secret.Namespace, "robot")}
@@ -105,7 +105,7 @@ func TestControllersCatchUpWithStoredObjects(t *testing.T) {
 	harness.Must(t, c.Create(ctx, objectFromYAML(t, teamAdminBinding)))
 
 	// Even when the other controllers have done their work, those objects are untouched.
-	harness.Must(t, c.Create(ctx, newDeployment("default", "web", 1)))
+	harness.Must(t, c.Create(ctx, deployment("default", "web", 1)))
 	eventually(t, "the Deployment has a pod", func() error {
 		var pods corev1.PodList
 		if err := c.List(ctx, &pods); err != nil || len(pods.Items) == 0 {

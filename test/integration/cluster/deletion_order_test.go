@@ -33,7 +33,7 @@ func childrenOfKinds(fieldOwner string, kinds ...client.ObjectList) keep.Childre
 func TestDeletionOrderUsedObjectLosesItsChildren(t *testing.T) {
 	f := newSiteFixture(t)
 	ctx, cluster := t.Context(), f.site
-	server := newDeployment(cluster.Namespace, "server", 1)
+	server := deployment(cluster.Namespace, "server", 1)
 	children := childrenOfKinds("cluster", &appsv1.DeploymentList{})
 	harness.Must(t, children.Apply(ctx, f.live, cluster, server))
 	user := &v1alpha1.Site{ObjectMeta: f.objectMeta("user")}
@@ -118,7 +118,7 @@ func TestDeletionOrderUsingTheOwnerWaits(t *testing.T) {
 func newBundle(f *siteFixture) (*appsv1.Deployment, *corev1.ConfigMap) {
 	resource := &corev1.ConfigMap{ObjectMeta: f.objectMeta("resource")}
 	resource.Finalizers = []string{"example.com/bundled"}
-	return newDeployment(f.site.Namespace, "controller", 1), resource
+	return deployment(f.site.Namespace, "controller", 1), resource
 }
 
 // Children.Delete deletes all stages at once, so a controller can be gone before its resources.

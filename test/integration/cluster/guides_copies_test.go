@@ -45,9 +45,9 @@ func (f *siteFixture) awaitCopy(ns, token string) {
 // "wherry add namespaces". Each step builds on the previous one.
 func TestGuideCopiesInSomeNamespaces(t *testing.T) {
 	f := newSiteFixture(t)
-	red, green := createNamespace(t), createNamespace(t)
-	taken := createNamespace(t) // here, somebody else's Secret has the copy's name
-	unwatched := createNamespace(t)
+	red, green := namespace(t), namespace(t)
+	taken := namespace(t) // here, somebody else's Secret has the copy's name
+	unwatched := namespace(t)
 	watched := []string{f.site.Namespace, red, green, taken}
 	for _, ns := range watched {
 		f.grantRBACOf(ns, "children.go", "copies.go")

@@ -32,7 +32,7 @@ func TestGuideServer(t *testing.T) {
 
 	// Somebody else's Job has a name like that of a migration, and runs until the test ends.
 	neighbour := &batchv1.Job{ObjectMeta: f.objectMeta("blog-migrate-of-others")}
-	neighbour.Spec.Template = podTemplate("others", nil)
+	neighbour.Spec.Template = template("others", nil)
 	neighbour.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	create(t, neighbour)
 	f.startServerOperator()
@@ -149,9 +149,9 @@ func installTheMonitorsCRD(f *siteFixture) {
 // If somebody else's Deployment has the child's name, the operator neither scales nor counts it.
 func TestGuideServerLeavesAForeignDeploymentAlone(t *testing.T) {
 	f := newSiteFixture(t)
-	foreign := newDeployment(f.site.Namespace, "blog", 2)
+	foreign := deployment(f.site.Namespace, "blog", 2)
 	create(t, foreign)
-	awaitAvailable(t, foreign)
+	available(t, foreign)
 
 	f.startServerOperator()
 
@@ -184,17 +184,17 @@ func TestGuideAutoscaledDeploymentStartsAgain(t *testing.T) {
 	f := newSiteFixture(t)
 	children := childrenOfKinds("site-operator", &appsv1.DeploymentList{})
 	replicasAfterApply := func(replicas int32) int32 {
-		server := newDeployment(f.site.Namespace, "blog", replicas)
+		server := deployment(f.site.Namespace, "blog", replicas)
 		child, err := guides.Autoscaled(t.Context(), f.live, server)
 		harness.Must(t, err)
 		harness.Must(t, children.Apply(t.Context(), f.live, f.site, child))
 		stored := *server.Spec.Replicas
-		awaitAvailable(t, server)
+		available(t, server)
 		return stored
 	}
 	autoscale := func(replicas int32) {
 		f.patchScale("/apis/apps/v1/namespaces/"+f.site.Namespace+"/deployments/blog/scale", replicas)
-		awaitAvailable(t, newDeployment(f.site.Namespace, "blog", replicas))
+		available(t, deployment(f.site.Namespace, "blog", replicas))
 	}
 
 	expect.Equal(t, "replicas of a new Deployment", replicasAfterApply(2), 2)
@@ -241,10 +241,10 @@ func (f *siteFixture) holdJobs() {
 	f.createForNamespace(slowJobsPolicy, slowJobsBinding)
 
 	eventually(f, "the policy is in force", func() error {
-		probe := &corev1.Pod{ObjectMeta: f.objectMeta("probe"), Spec: podTemplate("probe", nil).Spec}
+		probe := &corev1.Pod{ObjectMeta: f.objectMeta("probe"), Spec: template("probe", nil).Spec}
 		probe.Labels = map[string]string{"job-name": "probe"}
 		err := c.Create(f.Context(), probe, client.DryRunAll)
-		if err != nil || probe.Annotations[simulateAnnotation] == "" {
+		if err != nil || probe.Annotations[simulate] == "" {
 			return fmt.Errorf("the annotations are %v, and the error is %v", probe.Annotations, err)
 		}
 		return nil
@@ -290,7 +290,7 @@ func (f *siteFixture) completeJob(image string) {
 		harness.Must(f, f.live.List(f.Context(), &pods, client.InNamespace(f.site.Namespace), ofJob))
 		return len(pods.Items) > 0
 	})
-	f.mergePatch(&pods.Items[0], `{"metadata":{"annotations":{"`+simulateAnnotation+`":"complete"}}}`)
+	f.mergePatch(&pods.Items[0], `{"metadata":{"annotations":{"`+simulate+`":"complete"}}}`)
 }
 
 func (f *siteFixture) scalePath() string {

@@ -70,7 +70,7 @@ func TestAllocatable(t *testing.T) {
 func TestPodsWithoutAKubeletFail(t *testing.T) {
 	t.Run("node-deleted", func(t *testing.T) {
 		job, pod := createJobForNode(t, "node-deleted")
-		node := createNode(t, "node-deleted", nil)
+		node := node(t, "node-deleted", nil)
 		awaitPodSummary(t, pod, podIsReady)
 
 		harness.Must(t, c.Delete(t.Context(), node))
@@ -81,9 +81,9 @@ func TestPodsWithoutAKubeletFail(t *testing.T) {
 
 	t.Run("out-of-service", func(t *testing.T) {
 		job, pod := createJobForNode(t, "out-of-service")
-		node := createNode(t, "out-of-service", nil)
+		node := node(t, "out-of-service", nil)
 		awaitPodSummary(t, pod, podIsReady)
-		patch(t, node, func() { node.Annotations = map[string]string{simulateAnnotation: "unreachable"} })
+		patch(t, node, func() { node.Annotations = map[string]string{simulate: "unreachable"} })
 		awaitPodSummary(t, pod, podIsNotReady)
 
 		harness.Must(t, c.Delete(t.Context(), pod))
@@ -106,15 +106,15 @@ func TestPodsWithoutAKubeletFail(t *testing.T) {
 // the pod visible after its deletion.
 func createJobForNode(t *testing.T, nodeName string) (*batchv1.Job, *corev1.Pod) {
 	t.Helper()
-	job := &batchv1.Job{ObjectMeta: objectMeta(createNamespace(t), "job")}
+	job := &batchv1.Job{ObjectMeta: objectMeta(namespace(t), "job")}
 	job.Spec.PodReplacementPolicy = new(batchv1.Failed)
-	job.Spec.Template = podTemplate("job", map[string]string{simulateAnnotation: "complete:1h"})
+	job.Spec.Template = template("job", map[string]string{simulate: "complete:1h"})
 	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	job.Spec.Template.Spec.NodeSelector = map[string]string{"test": nodeName}
 	create(t, job)
 	awaitObject(t, job, "one pod is active", func() bool { return job.Status.Active == 1 })
 
-	pod := &activePods(t, job.Namespace, "job")[0]
+	pod := &pods(t, job.Namespace, "job")[0]
 	patch(t, pod, func() { pod.Finalizers = append(pod.Finalizers, "example.com/keep") })
 	return job, pod
 }
@@ -131,7 +131,7 @@ func awaitFailedAndReleasePod(t *testing.T, job *batchv1.Job, pod *corev1.Pod) {
 // A bound PVC can be expanded more than once, and its volume grows with it.
 func TestClaimsGrow(t *testing.T) {
 	t.Parallel()
-	pvc := newPVC(createNamespace(t))
+	pvc := newPVC(namespace(t))
 	create(t, pvc)
 	awaitObject(t, pvc, "it is bound", func() bool { return pvc.Status.Phase == corev1.ClaimBound })
 
@@ -152,7 +152,7 @@ func TestClaimsGrow(t *testing.T) {
 // An ephemeral volume gets a PVC, which is deleted with the pod.
 func TestEphemeralVolume(t *testing.T) {
 	t.Parallel()
-	pod := createPod(t, createNamespace(t), podYAML{
+	pod := createPod(t, namespace(t), podYAML{
 		spec: `volumes: [{name: v, ephemeral: {volumeClaimTemplate: {
 			spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]`,
 		container: "volumeMounts: [{name: v, mountPath: /v}]",
@@ -169,7 +169,7 @@ func TestEphemeralVolume(t *testing.T) {
 // Each Service of type LoadBalancer gets its own address, unless it names another implementation.
 func TestLoadBalancers(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
+	ns := namespace(t)
 	createBalancer := func(spec corev1.ServiceSpec) *corev1.Service {
 		spec.Type = corev1.ServiceTypeLoadBalancer
 		spec.Ports = []corev1.ServicePort{{Port: 80}}

@@ -168,7 +168,7 @@ func TestPodsWaitForSecretsAndConfigMaps(t *testing.T) {
 	const optional, required = true, false
 	for name, reference := range configReferences {
 		t.Run(name, func(t *testing.T) {
-			ns := createNamespace(t)
+			ns := namespace(t)
 
 			// The object is missing.
 			pod := createPod(t, ns, reference.pod(required))
@@ -282,7 +282,7 @@ var podLifeCycleCases = map[string]struct {
 // A pod starts, waits or fails as it would on a real node.
 func TestPodLifeCycle(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
+	ns := namespace(t)
 	for name, tc := range podLifeCycleCases {
 		t.Run(name, func(t *testing.T) {
 			pod := createPod(t, ns, podYAML{spec: tc.spec, container: tc.container})
@@ -318,7 +318,7 @@ func TestPodLifeCycle(t *testing.T) {
 // A resize restarts a container only if its resizePolicy says so. A new image always restarts it.
 func TestChangedContainersRestart(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
+	ns := namespace(t)
 	restartsByPolicy := map[string]int{"NotRequired": 0, "RestartContainer": 1}
 	for policy, restarts := range restartsByPolicy {
 		t.Run(policy, func(t *testing.T) {

@@ -5,8 +5,9 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,101 +17,94 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// newMisbehavingPod returns a pod whose annotation tells the simulated kubelet what to do with it.
-func newMisbehavingPod(ns, name, behaviour string) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: objectMeta(ns, name), Spec: podTemplate("x", nil).Spec}
-	pod.Annotations = map[string]string{simulateAnnotation: behaviour}
-	return pod
-}
-
-// containerState describes the state of a pod's only container.
-func containerState(pod *corev1.Pod) string {
-	if len(pod.Status.ContainerStatuses) == 0 {
-		return "unknown"
-	}
-	status := pod.Status.ContainerStatuses[0]
-	state, lastExit := status.State, status.LastTerminationState.Terminated
-	switch {
-	case state.Waiting != nil && status.RestartCount > 0 && lastExit != nil:
-		return fmt.Sprintf("%s after exit code %d", state.Waiting.Reason, lastExit.ExitCode)
-	case state.Waiting != nil:
-		return state.Waiting.Reason
-	case state.Terminated != nil:
-		return fmt.Sprint("exit code ", state.Terminated.ExitCode)
-	case state.Running != nil && status.Ready:
-		return "ready"
-	case state.Running != nil:
-		return "not ready"
-	}
-	return "unknown"
-}
-
-// Each value of the annotation wherry.dev/simulate has the effect that docs/simulated-cluster.md
-// lists. A duration says when a problem ends, or when the container exits.
+// The table of docs/simulated-cluster.md, as users see it.
 func TestMisbehaviour(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
+	ns := namespace(t)
+	waits := func(reason string) func(corev1.ContainerStatus) bool {
+		return func(s corev1.ContainerStatus) bool { return s.State.Waiting != nil && s.State.Waiting.Reason == reason }
+	}
+	running := func(ready bool) func(corev1.ContainerStatus) bool {
+		return func(s corev1.ContainerStatus) bool { return s.State.Running != nil && s.Ready == ready }
+	}
+	restarted := func(code int32) func(corev1.ContainerStatus) bool {
+		return func(s corev1.ContainerStatus) bool {
+			last := s.LastTerminationState.Terminated
+			return s.RestartCount > 0 && waits("CrashLoopBackOff")(s) && last != nil && last.ExitCode == code
+		}
+	}
+	ended := func(code int32) func(corev1.ContainerStatus) bool {
+		return func(s corev1.ContainerStatus) bool {
+			return s.State.Terminated != nil && s.State.Terminated.ExitCode == code
+		}
+	}
 	cases := []struct {
-		annotation    string
-		restartPolicy corev1.RestartPolicy
-		want          string // the pod's phase and the container's state
+		annotation string
+		never      bool // restartPolicy
+		phase      corev1.PodPhase
+		container  func(corev1.ContainerStatus) bool
 	}{
-		{annotation: "not-ready", want: "Running: not ready"},
-		{annotation: "not-ready:1s", want: "Running: ready"},
-		{annotation: "image-pull-error", want: "Pending: ImagePullBackOff"},
-		{annotation: "image-pull-error:1s", want: "Running: ready"},
-		{annotation: "crash", want: "Running: CrashLoopBackOff after exit code 1"},
-		{annotation: "crash", restartPolicy: "Never", want: "Failed: exit code 1"},
-		{annotation: "out-of-memory:1s", want: "Running: CrashLoopBackOff after exit code 137"},
-		{annotation: "fail", want: "Failed: exit code 1"},
-		{annotation: "complete:1s", restartPolicy: "Never", want: "Succeeded: exit code 0"},
-		{annotation: "crsh", want: "Pending: CreateContainerConfigError"}, // a typo is reported
+		{"not-ready", false, corev1.PodRunning, running(false)},
+		{"not-ready:1s", false, corev1.PodRunning, running(true)},
+		{"image-pull-error", false, corev1.PodPending, waits("ImagePullBackOff")},
+		{"image-pull-error:1s", false, corev1.PodRunning, running(true)},
+		{"crash", false, corev1.PodRunning, restarted(1)},
+		{"crash", true, corev1.PodFailed, ended(1)},
+		{"out-of-memory:1s", false, corev1.PodRunning, restarted(137)},
+		{"fail", false, corev1.PodFailed, ended(1)},
+		{"complete:1s", true, corev1.PodSucceeded, ended(0)},
+		{"crsh", false, corev1.PodPending, waits("CreateContainerConfigError")},
 	}
-
-	// Create all pods first, so that their delays pass at the same time.
-	pods := make([]*corev1.Pod, len(cases))
-	for i, tc := range cases {
-		pods[i] = newMisbehavingPod(ns, fmt.Sprint("p", i), tc.annotation)
-		pods[i].Spec.RestartPolicy = tc.restartPolicy
-		create(t, pods[i])
+	all := make([]*corev1.Pod, len(cases))
+	for i, tc := range cases { // all wait at the same time
+		p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: fmt.Sprint("p", i), Annotations: map[string]string{simulate: tc.annotation}}, Spec: template("x", nil).Spec}
+		if tc.never {
+			p.Spec.RestartPolicy = corev1.RestartPolicyNever
+		}
+		create(t, p)
+		all[i] = p
 	}
-
 	for i, tc := range cases {
+		p := all[i]
 		t.Run(tc.annotation, func(t *testing.T) {
-			pod := pods[i]
-			awaitObject(t, pod, tc.want, func() bool {
-				return fmt.Sprintf("%s: %s", pod.Status.Phase, containerState(pod)) == tc.want
+			eventually(t, "it misbehaves", func() error {
+				if err := c.Get(t.Context(), client.ObjectKeyFromObject(p), p); err != nil {
+					return err
+				}
+				if s := p.Status; s.Phase != tc.phase || len(s.ContainerStatuses) == 0 || !tc.container(s.ContainerStatuses[0]) {
+					return fmt.Errorf("%s %+v", s.Phase, s.ContainerStatuses)
+				}
+				return nil
 			})
 		})
 	}
 }
 
-// A crashing pod becomes ready when its annotation is removed.
+// An annotation that is taken away ends the misbehaviour.
 func TestRecovery(t *testing.T) {
 	t.Parallel()
-	pod := newMisbehavingPod(createNamespace(t), "p", "crash")
-	create(t, pod)
-	awaitObject(t, pod, "it is not ready", func() bool {
-		return conditionOf(pod, corev1.PodReady).Status == corev1.ConditionFalse
-	})
-
-	patch(t, pod, func() { delete(pod.Annotations, simulateAnnotation) })
-
-	awaitObject(t, pod, "it is ready", func() bool {
-		return conditionOf(pod, corev1.PodReady).Status == corev1.ConditionTrue
-	})
+	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace(t), Name: "p", Annotations: map[string]string{simulate: "crash"}}, Spec: template("x", nil).Spec}
+	create(t, p)
+	is := func(want corev1.ConditionStatus) func() error {
+		return func() error {
+			err := c.Get(t.Context(), client.ObjectKeyFromObject(p), p)
+			if got := conditionOf(p, corev1.PodReady); err == nil && got.Status != want {
+				err = fmt.Errorf("%+v", got)
+			}
+			return err
+		}
+	}
+	eventually(t, "it crashes", is(corev1.ConditionFalse))
+	patch(t, p, func() { delete(p.Annotations, simulate) })
+	eventually(t, "it is ready", is(corev1.ConditionTrue))
 }
 
-// createNode creates a node with the label test=name, and deletes it when the test ends.
-func createNode(t *testing.T, name string, capacity corev1.ResourceList) *corev1.Node {
+// node makes a node and removes it at the test's end.
+func node(t *testing.T, name string, size corev1.ResourceList) *corev1.Node {
 	t.Helper()
-	n := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"test": name}},
-		Status:     corev1.NodeStatus{Capacity: capacity},
-	}
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"test": name}}, Status: corev1.NodeStatus{Capacity: size}}
 	create(t, n)
 	t.Cleanup(func() {
 		if err := c.Delete(context.Background(), n); client.IgnoreNotFound(err) != nil {
@@ -122,33 +116,32 @@ func createNode(t *testing.T, name string, capacity corev1.ResourceList) *corev1
 
 // A node that a user creates is ready, and has the size and labels it was created with.
 func TestNodeOfAUser(t *testing.T) {
-	ns := createNamespace(t)
-	node := createNode(t, "small", corev1.ResourceList{"cpu": resource.MustParse("2")})
-	web := newDeployment(ns, "web", 3)
-	podSpec := &web.Spec.Template.Spec
-	podSpec.NodeSelector = node.Labels
-	podSpec.Containers[0].Resources.Requests = corev1.ResourceList{"cpu": resource.MustParse("1")}
-
-	create(t, web)
+	ns := namespace(t)
+	n := node(t, "small", corev1.ResourceList{"cpu": resource.MustParse("2")})
+	d := deployment(ns, "web", 3)
+	d.Spec.Template.Spec.NodeSelector = n.Labels
+	d.Spec.Template.Spec.Containers[0].Resources.Requests = corev1.ResourceList{"cpu": resource.MustParse("1")}
+	create(t, d)
 	eventually(t, "two pods run and one does not fit", func() error {
-		running, schedulerMessage := 0, ""
-		for _, pod := range activePods(t, ns, "web") {
-			if pod.Status.Phase == corev1.PodRunning {
-				running++
+		run, why := 0, ""
+		for _, p := range pods(t, ns, "web") {
+			if p.Status.Phase == corev1.PodRunning {
+				run++
 			} else {
-				schedulerMessage = conditionOf(&pod, corev1.PodScheduled).Message
+				why = conditionOf(&p, corev1.PodScheduled).Message
 			}
 		}
-		if running != 2 {
-			return fmt.Errorf("%d pods run", running)
+		if run != 2 || !strings.Contains(why, "Insufficient cpu") {
+			return fmt.Errorf("%d run; %q", run, why)
 		}
-		return checkContainsAll(schedulerMessage, "Insufficient cpu")
+		return nil
 	})
-
-	// Deleting the node deletes its pods.
-	harness.Must(t, c.Delete(t.Context(), node))
+	// With its node, its pods go.
+	if err := c.Delete(t.Context(), n); err != nil {
+		t.Fatal(err)
+	}
 	eventually(t, "no pod runs", func() error {
-		for _, p := range activePods(t, ns, "web") {
+		for _, p := range pods(t, ns, "web") {
 			if p.Spec.NodeName != "" {
 				return fmt.Errorf("%s is on %s", p.Name, p.Spec.NodeName)
 			}
@@ -157,72 +150,70 @@ func TestNodeOfAUser(t *testing.T) {
 	})
 }
 
-// While a node is unreachable, a DaemonSet's pod stays on it, and a Deployment's pod moves away.
+// A DaemonSet's pod on a node that goes away and comes back stays; that of a Deployment moves.
 func TestUnreachableNode(t *testing.T) {
-	ns := createNamespace(t)
-	shaky := createNode(t, "shaky", nil)
-	awaitPodOn := func(app, nodeName string, ready corev1.ConditionStatus) {
-		t.Helper()
-		what := fmt.Sprintf("a pod of %s is on %s with Ready=%s", app, nodeName, ready)
-		harness.Within(t, harness.Timeout, what, func() bool {
-			return slices.ContainsFunc(activePods(t, ns, app), func(pod corev1.Pod) bool {
-				return pod.Spec.NodeName == nodeName && conditionOf(&pod, corev1.PodReady).Status == ready
-			})
-		})
+	ns := namespace(t)
+	n := node(t, "shaky", nil)
+	agent := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "agent"}, Spec: appsv1.DaemonSetSpec{Selector: selector("agent"), Template: template("agent", nil)}}
+	d := deployment(ns, "web", 1)
+	d.Spec.Template.Spec.Tolerations = []corev1.Toleration{{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute, Operator: corev1.TolerationOpExists, TolerationSeconds: new(int64(1))}}
+	d.Spec.Template.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{{
+		Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: "test", Operator: corev1.NodeSelectorOpIn, Values: []string{n.Name}}}},
+	}}}}
+	on := func(app, name string, ready corev1.ConditionStatus) func() error {
+		return func() error {
+			for _, p := range pods(t, ns, app) {
+				if p.Spec.NodeName == name && conditionOf(&p, corev1.PodReady).Status == ready {
+					return nil
+				}
+			}
+			return fmt.Errorf("no pod of %s there with Ready %s", app, ready)
+		}
 	}
+	create(t, agent)
+	eventually(t, "the agent runs", on("agent", n.Name, corev1.ConditionTrue))
+	create(t, d)
+	eventually(t, "web runs on it", on("web", n.Name, corev1.ConditionTrue))
 
-	create(t, &appsv1.DaemonSet{
-		ObjectMeta: objectMeta(ns, "agent"),
-		Spec:       appsv1.DaemonSetSpec{Selector: appSelector("agent"), Template: podTemplate("agent", nil)},
-	})
-	awaitPodOn("agent", shaky.Name, corev1.ConditionTrue)
-
-	web := newDeployment(ns, "web", 1)
-	web.Spec.Template.Spec.Affinity = preferNode(shaky.Name)
-	web.Spec.Template.Spec.Tolerations = []corev1.Toleration{{
-		Key:               corev1.TaintNodeUnreachable,
-		Effect:            corev1.TaintEffectNoExecute,
-		Operator:          corev1.TolerationOpExists,
-		TolerationSeconds: new(int64(1)), // the default is five minutes
-	}}
-	create(t, web)
-	awaitPodOn("web", shaky.Name, corev1.ConditionTrue)
-
-	patch(t, shaky, func() { shaky.Annotations = map[string]string{simulateAnnotation: "unreachable:5s"} })
-	awaitPodOn("agent", shaky.Name, corev1.ConditionFalse)
-	awaitPodOn("web", "node-1", corev1.ConditionTrue)
-
-	// After five seconds, the node comes back.
-	awaitPodOn("agent", shaky.Name, corev1.ConditionTrue)
-	awaitObject(t, shaky, "its taints and its annotation are removed", func() bool {
-		return len(shaky.Spec.Taints) == 0 && shaky.Annotations[simulateAnnotation] == ""
+	patch(t, n, func() { n.Annotations = map[string]string{simulate: "unreachable:5s"} })
+	eventually(t, "the agent is lost", on("agent", n.Name, corev1.ConditionFalse))
+	eventually(t, "web runs elsewhere", on("web", "node-1", corev1.ConditionTrue))
+	eventually(t, "the agent is back", on("agent", n.Name, corev1.ConditionTrue))
+	eventually(t, "the node is as before", func() error {
+		if err := c.Get(t.Context(), client.ObjectKeyFromObject(n), n); err != nil {
+			return err
+		}
+		if len(n.Spec.Taints) > 0 || n.Annotations[simulate] != "" {
+			return fmt.Errorf("taints %v, annotations %v", n.Spec.Taints, n.Annotations)
+		}
+		return nil
 	})
 }
 
-// preferNode returns an affinity that prefers a node from createNode, but allows others.
-func preferNode(name string) *corev1.Affinity {
-	hasLabel := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{
-		{Key: "test", Operator: corev1.NodeSelectorOpIn, Values: []string{name}},
-	}}
-	return &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
-		PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{
-			{Weight: 100, Preference: hasLabel},
-		},
-	}}
-}
-
-// A deleted pod exists for as long as its containers need to stop.
+// A pod that is slow to stop is there until it has stopped.
 func TestSlowStop(t *testing.T) {
 	t.Parallel()
-	pod := newMisbehavingPod(createNamespace(t), "p", "slow-stop:2s")
-	create(t, pod)
-	awaitObject(t, pod, "it runs", func() bool { return pod.Status.Phase == corev1.PodRunning })
-
-	deletedAt := time.Now()
-	harness.Must(t, c.Delete(t.Context(), pod))
-	awaitGone(t, pod)
-
-	if took := time.Since(deletedAt); took < 2*time.Second {
-		t.Errorf("the pod was gone after %v, want at least 2s", took)
+	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace(t), Name: "p", Annotations: map[string]string{simulate: "slow-stop:2s"}}, Spec: template("x", nil).Spec}
+	create(t, p)
+	eventually(t, "it runs", func() error {
+		err := c.Get(t.Context(), client.ObjectKeyFromObject(p), p)
+		if err == nil && p.Status.Phase != corev1.PodRunning {
+			err = errors.New(string(p.Status.Phase))
+		}
+		return err
+	})
+	begun := time.Now()
+	if err := c.Delete(t.Context(), p); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "it goes", func() error {
+		err := c.Get(t.Context(), client.ObjectKeyFromObject(p), p)
+		if err == nil {
+			return errors.New("it is there")
+		}
+		return client.IgnoreNotFound(err)
+	})
+	if took := time.Since(begun); took < 2*time.Second {
+		t.Errorf("it took %v", took)
 	}
 }

@@ -44,19 +44,19 @@ func awaitQuotaUsage(t *testing.T, c client.Client, quota *corev1.ResourceQuota,
 // A Deployment reports that a quota rejects its pods, and gets them all when the quota is raised.
 func TestQuotaLimitsADeployment(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
+	ns := namespace(t)
 	quota := newQuota(ns, "pods", "2")
 	create(t, quota)
 	awaitQuotaUsage(t, c, quota, "0")
 
-	web := newDeployment(ns, "web", 4)
+	web := deployment(ns, "web", 4)
 	create(t, web)
 	awaitObject(t, web, "a condition names the quota", func() bool {
 		return strings.Contains(fmt.Sprint(web.Status.Conditions), "exceeded quota")
 	})
 
 	patch(t, quota, func() { quota.Spec.Hard["pods"] = resource.MustParse("4") })
-	awaitAvailable(t, web)
+	available(t, web)
 	awaitQuotaUsage(t, c, quota, "4")
 }
 
@@ -98,7 +98,7 @@ func TestQuotaCountsRejectsAndFrees(t *testing.T) {
 	for name, manifest := range oneUnitOf {
 		t.Run(string(name), func(t *testing.T) {
 			t.Parallel()
-			ns := createNamespace(t)
+			ns := namespace(t)
 			first := objectFromYAML(t, manifest)
 			first.SetNamespace(ns)
 			first.SetGenerateName("a-")

@@ -77,16 +77,16 @@ func TestReadinessOfABrokenRollout(t *testing.T) {
 		annotations, nodeSelector map[string]string // of the new pods
 		wantPodReason             string
 	}{
-		{annotations: map[string]string{simulateAnnotation: "image-pull-error"}, wantPodReason: "ImagePullBackOff"},
-		{annotations: map[string]string{simulateAnnotation: "crash"}, wantPodReason: "CrashLoopBackOff"},
+		{annotations: map[string]string{simulate: "image-pull-error"}, wantPodReason: "ImagePullBackOff"},
+		{annotations: map[string]string{simulate: "crash"}, wantPodReason: "CrashLoopBackOff"},
 		{nodeSelector: map[string]string{"zone": "nowhere"}, wantPodReason: "nodes are available"},
 	} {
 		t.Run(tc.wantPodReason, func(t *testing.T) {
 			t.Parallel()
-			ns := createNamespace(t)
-			web := newDeployment(ns, "web", 1)
+			ns := namespace(t)
+			web := deployment(ns, "web", 1)
 			web.Spec.MinReadySeconds = 5 // a pod that crashes is ready for a moment
-			unrelated := newDeployment(ns, "other", 1)
+			unrelated := deployment(ns, "other", 1)
 			create(t, web, unrelated)
 
 			reader := &listCounter{Reader: c}
@@ -98,7 +98,7 @@ func TestReadinessOfABrokenRollout(t *testing.T) {
 				return err
 			}
 
-			awaitAvailable(t, web)
+			available(t, web)
 			expect.ErrorIs(t, "a ready Deployment", readyWithPodReason(), nil)
 			expect.Equal(t, "lists for a ready Deployment", reader.lists, 0)
 
@@ -127,14 +127,14 @@ func TestReadinessOfABrokenRollout(t *testing.T) {
 // If a Deployment cannot create its ReplicaSet, keep.Ready reports the server's reason.
 func TestReadinessOfADeploymentWhoseReplicaSetIsRefused(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
-	quota, web := newQuota(ns, "count/replicasets.apps", "0"), newDeployment(ns, "web", 1)
+	ns := namespace(t)
+	quota, web := newQuota(ns, "count/replicasets.apps", "0"), deployment(ns, "web", 1)
 	create(t, quota)
 	awaitQuotaUsage(t, c, quota, "0")
 	eventually(t, "admission has seen the quota", func() error {
 		probe := &appsv1.ReplicaSet{
 			ObjectMeta: objectMeta(ns, "probe"),
-			Spec:       appsv1.ReplicaSetSpec{Selector: appSelector("probe"), Template: podTemplate("probe", nil)},
+			Spec:       appsv1.ReplicaSetSpec{Selector: selector("probe"), Template: template("probe", nil)},
 		}
 		return checkErrorContains(c.Create(t.Context(), probe, client.DryRunAll), "exceeded quota")
 	})
@@ -152,9 +152,9 @@ func TestReadinessOfAJobNamesItsPods(t *testing.T) {
 		"image-pull-error": "it is still running",
 		"crash":            "backoff limit; to see why",
 	} {
-		job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: createNamespace(t), Name: "migrate"}}
+		job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: namespace(t), Name: "migrate"}}
 		job.Spec.BackoffLimit = new(int32(0))
-		job.Spec.Template = podTemplate("migrate", map[string]string{simulateAnnotation: behaviour})
+		job.Spec.Template = template("migrate", map[string]string{simulate: behaviour})
 		job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 		create(t, job)
 

@@ -32,7 +32,7 @@ func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			f := newSiteFixture(t)
 			ctx, cluster := t.Context(), f.site
-			server := newDeployment(cluster.Namespace, "server", 1)
+			server := deployment(cluster.Namespace, "server", 1)
 			children := childrenOfKinds("cluster", &appsv1.DeploymentList{})
 			harness.Must(t, children.Apply(ctx, f.live, cluster, server))
 			user := &v1alpha1.Site{ObjectMeta: f.objectMeta("user")}

@@ -17,121 +17,138 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // A Deployment is created, scaled and updated, loses a pod, and gets a Service.
 func TestDeployment(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
-	d := newDeployment(ns, "web", 3)
+	ns := namespace(t)
+	d := deployment(ns, "web", 3)
 	create(t, d)
-	awaitAvailable(t, d)
+	available(t, d)
 
 	patch(t, d, func() {
 		d.Spec.Replicas = new(int32(5))
 		d.Spec.Template.Spec.Containers[0].Image = "example.com/web:2"
 	})
-	awaitAvailable(t, d)
+	available(t, d)
 
-	victim := activePods(t, ns, "web")[0]
-	harness.Must(t, c.Delete(t.Context(), &victim))
-	awaitGone(t, &victim)
-	awaitAvailable(t, d)
+	victim := pods(t, ns, "web")[0]
+	if err := c.Delete(t.Context(), &victim); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "a deleted pod is gone", func() error {
+		err := c.Get(t.Context(), client.ObjectKeyFromObject(&victim), &victim)
+		if err == nil {
+			return errors.New("it is there")
+		}
+		return client.IgnoreNotFound(err)
+	})
+	available(t, d)
 
 	create(t, &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "web"},
-		Spec: corev1.ServiceSpec{
-			Selector: d.Spec.Selector.MatchLabels,
-			Ports:    []corev1.ServicePort{{Port: 80}},
-		},
+		Spec:       corev1.ServiceSpec{Selector: d.Spec.Selector.MatchLabels, Ports: []corev1.ServicePort{{Port: 80}}},
 	})
 	eventually(t, "the Service has its endpoints", func() error {
-		var list discoveryv1.EndpointSliceList
-		if err := c.List(t.Context(), &list, client.InNamespace(ns)); err != nil {
+		var slices discoveryv1.EndpointSliceList
+		if err := c.List(t.Context(), &slices, client.InNamespace(ns)); err != nil {
 			return err
 		}
-		readyByIP := map[string]bool{}
-		for _, slice := range list.Items {
-			for _, endpoint := range slice.Endpoints {
-				readyByIP[endpoint.Addresses[0]] = *endpoint.Conditions.Ready
+		seen := map[string]bool{}
+		for _, s := range slices.Items {
+			for _, e := range s.Endpoints {
+				seen[e.Addresses[0]] = *e.Conditions.Ready
 			}
 		}
-
-		for _, pod := range activePods(t, ns, "web") {
-			if !readyByIP[pod.Status.PodIP] {
-				return fmt.Errorf("got the endpoints %v, want %s to be ready", readyByIP, pod.Status.PodIP)
+		for _, p := range pods(t, ns, "web") {
+			if !seen[p.Status.PodIP] {
+				return fmt.Errorf("%s is missing in %v", p.Status.PodIP, seen)
 			}
 		}
-		if len(readyByIP) != 5 {
-			return fmt.Errorf("got the endpoints %v, want 5", readyByIP)
+		if len(seen) != 5 {
+			return fmt.Errorf("there are %v", seen)
 		}
 		return nil
 	})
 }
 
-// The simulated controllers and kubelet use the same field managers as in a real cluster.
+// The parts write under the names that they have in a real cluster.
 func TestFieldManagers(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
-	d := newDeployment(ns, "web", 1)
+	ns := namespace(t)
+	d := deployment(ns, "web", 1)
 	create(t, d)
-	awaitAvailable(t, d)
-
+	available(t, d)
 	var managers []string
-	for _, f := range activePods(t, ns, "web")[0].ManagedFields {
+	for _, f := range pods(t, ns, "web")[0].ManagedFields {
 		managers = append(managers, f.Manager)
 	}
 	slices.Sort(managers)
-	want := []string{"kube-controller-manager", "kubelet"}
-	expect.Equal(t, "field managers of a pod", slices.Compact(managers), want)
+	if got := strings.Join(slices.Compact(managers), " "); got != "kube-controller-manager kubelet" {
+		t.Errorf("written by %s", got)
+	}
 }
 
-// A StatefulSet becomes ready, and its pods get volumes.
+// A StatefulSet's pods come one after the other, each with a volume.
 func TestStatefulSet(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
+	ns := namespace(t)
 	set := &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "db"},
 		Spec: appsv1.StatefulSetSpec{
-			Replicas:             new(int32(2)),
-			ServiceName:          "db",
-			Selector:             appSelector("db"),
-			Template:             podTemplate("db", nil),
-			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{*newPVC(metav1.NamespaceNone)},
+			Replicas: new(int32(2)), ServiceName: "db", Selector: selector("db"), Template: template("db", nil),
+			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{
+				ObjectMeta: metav1.ObjectMeta{Name: "data"},
+				Spec: corev1.PersistentVolumeClaimSpec{
+					AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+					Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{"storage": resource.MustParse("1Gi")}},
+				},
+			}},
 		},
 	}
-
 	create(t, set)
-
-	awaitObject(t, set, "both pods are ready", func() bool { return set.Status.ReadyReplicas == 2 })
-	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: objectMeta(ns, "data-db-1")}
-	harness.Must(t, reload(t, pvc))
-	expect.Equal(t, "phase of the second pod's PVC", pvc.Status.Phase, corev1.ClaimBound)
-
-	// The volume is deleted when its PVC and the pod that uses it are gone.
-	harness.Must(t, c.Delete(t.Context(), pvc), c.Delete(t.Context(), set))
-	awaitGone(t, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: pvc.Spec.VolumeName}})
+	eventually(t, "the set is ready", func() error {
+		err := c.Get(t.Context(), client.ObjectKeyFromObject(set), set)
+		if err == nil && set.Status.ReadyReplicas != 2 {
+			err = fmt.Errorf("%+v", set.Status)
+		}
+		return err
+	})
+	claim := &corev1.PersistentVolumeClaim{}
+	if err := c.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "data-db-1"}, claim); err != nil || claim.Status.Phase != corev1.ClaimBound {
+		t.Errorf("the claim is %s, %v", claim.Status.Phase, err)
+	}
+	// Claims that are in use stay, and go with their pod; so does the volume.
+	if err := errors.Join(c.Delete(t.Context(), claim), c.Delete(t.Context(), set)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the volume is gone", func() error {
+		err := c.Get(t.Context(), client.ObjectKey{Name: claim.Spec.VolumeName}, &corev1.PersistentVolume{})
+		if err == nil {
+			return errors.New("it is there")
+		}
+		return client.IgnoreNotFound(err)
+	})
 }
 
 // Jobs complete, also those that a CronJob makes.
 func TestJobs(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
-	job := batchv1.JobSpec{Template: podTemplate("once", nil)}
+	ns := namespace(t)
+	job := batchv1.JobSpec{Template: template("once", nil)}
 	job.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	cron := &batchv1.CronJob{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "often"},
 		Spec:       batchv1.CronJobSpec{Schedule: "* * * * *", JobTemplate: batchv1.JobTemplateSpec{Spec: job}},
 	}
 	create(t, &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "once"}, Spec: job}, cron)
-
-	// Backdate the CronJob's last run, so that the test need not wait for the next full minute.
+	// It is late for its next run, which saves the wait for the full minute.
 	eventually(t, "the CronJob is made late", func() error {
 		if err := c.Get(t.Context(), client.ObjectKeyFromObject(cron), cron); err != nil {
 			return err
@@ -139,7 +156,6 @@ func TestJobs(t *testing.T) {
 		cron.Status.LastScheduleTime = new(metav1.NewTime(time.Now().Add(-90 * time.Second)))
 		return c.Status().Update(t.Context(), cron)
 	})
-
 	eventually(t, "both are complete", func() error {
 		var jobs batchv1.JobList
 		if err := c.List(t.Context(), &jobs, client.InNamespace(ns)); err != nil {
@@ -150,111 +166,104 @@ func TestJobs(t *testing.T) {
 			done += int(j.Status.Succeeded)
 		}
 		if done < 2 {
-			return fmt.Errorf("%d of %d Jobs have succeeded, want at least 2", done, len(jobs.Items))
+			return fmt.Errorf("%d of %d jobs", done, len(jobs.Items))
 		}
 		return nil
 	})
 }
 
-// The requests of kubectl drain work: an eviction respects a PodDisruptionBudget, and a cordoned
-// node gets no new pods.
+// What kubectl drain does: a budget keeps what it must, the rest goes, and nothing new comes until kubectl uncordon.
 func TestEviction(t *testing.T) {
-	ns := createNamespace(t)
-	d := newDeployment(ns, "web", 2)
+	ns := namespace(t)
+	d := deployment(ns, "web", 2)
 	budget := &policyv1.PodDisruptionBudget{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "web"},
-		Spec: policyv1.PodDisruptionBudgetSpec{
-			Selector:     appSelector("web"),
-			MinAvailable: new(intstr.FromInt32(2)),
-		},
+		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: selector("web"), MinAvailable: new(intstr.FromInt32(2))},
 	}
 	create(t, d, budget)
-	awaitAvailable(t, d)
+	available(t, d)
 	evict := func() error {
-		pod := activePods(t, ns, "web")[0]
-		eviction := &policyv1.Eviction{ObjectMeta: objectMeta(ns, pod.Name)}
-		return c.SubResource("eviction").Create(t.Context(), &pod, eviction)
+		p := pods(t, ns, "web")[0]
+		return c.SubResource("eviction").Create(t.Context(), &p, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: p.Name}})
 	}
-
-	// The budget needs both pods.
-	awaitObject(t, budget, "it counts both pods", func() bool { return budget.Status.CurrentHealthy == 2 })
+	eventually(t, "the budget counts its pods", func() error {
+		err := c.Get(t.Context(), client.ObjectKeyFromObject(budget), budget)
+		if err == nil && budget.Status.CurrentHealthy != 2 {
+			err = fmt.Errorf("%+v", budget.Status)
+		}
+		return err
+	})
 	if err := evict(); !apierrors.IsTooManyRequests(err) {
-		t.Fatalf("evicting a protected pod: got error %v, want TooManyRequests", err)
+		t.Fatalf("the budget does not protect: %v", err)
 	}
-
-	// With a third pod, one can be evicted. Cordon the only node before that.
 	patch(t, d, func() { d.Spec.Replicas = new(int32(3)) })
-	awaitAvailable(t, d)
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1"}}
-	patch(t, node, func() { node.Spec.Unschedulable = true })
-	uncordon := func() { patch(t, node, func() { node.Spec.Unschedulable = false }) }
-	t.Cleanup(uncordon)
-	eventually(t, "a pod is evicted", evict)
-	eventually(t, "its replacement finds no node", func() error {
-		for _, p := range activePods(t, ns, "web") {
+	available(t, d)
+
+	only := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1"}}
+	patch(t, only, func() { only.Spec.Unschedulable = true })
+	t.Cleanup(func() { patch(t, only, func() { only.Spec.Unschedulable = false }) })
+	eventually(t, "one may go", evict)
+	eventually(t, "the next one finds no node", func() error {
+		for _, p := range pods(t, ns, "web") {
 			if strings.Contains(conditionOf(&p, corev1.PodScheduled).Message, "unschedulable") {
 				return nil
 			}
 		}
-		return errors.New("no pod is unschedulable")
+		return errors.New("all have one")
 	})
-
-	uncordon()
-	awaitAvailable(t, d)
+	patch(t, only, func() { only.Spec.Unschedulable = false })
+	available(t, d)
 }
 
-// Subresources that need a real container fail with an error that explains why.
+// There is no container to ask, and the API server says so.
 func TestContainersAreNotThere(t *testing.T) {
 	t.Parallel()
-	ns := createNamespace(t)
-	d := newDeployment(ns, "web", 1)
+	ns := namespace(t)
+	d := deployment(ns, "web", 1)
 	create(t, d)
-	awaitAvailable(t, d)
-
-	name := activePods(t, ns, "web")[0].Name
-	for _, subresource := range []string{"log", "exec", "attach", "portforward", "proxy"} {
-		err := kube.CoreV1().RESTClient().Get().
-			Namespace(ns).Resource("pods").Name(name).SubResource(subresource).
-			Do(t.Context()).Error()
+	available(t, d)
+	name := pods(t, ns, "web")[0].Name
+	for _, of := range []string{"log", "exec", "attach", "portforward", "proxy"} {
+		err := kube.CoreV1().RESTClient().Get().Namespace(ns).Resource("pods").Name(name).SubResource(of).Do(t.Context()).Error()
 		if !apierrors.IsBadRequest(err) || !strings.Contains(err.Error(), "simulated") {
-			t.Errorf(`%s: got error %v, want a BadRequest that says "simulated"`, subresource, err)
+			t.Errorf("%s: %v", of, err)
 		}
 	}
 }
 
-// Restore removes objects that were created after the snapshot, and brings back deleted ones, even
-// while the controllers are in the middle of deleting their pods.
+// What is made after a snapshot is gone after Restore, what was being deleted is back and stays, and the cluster goes on.
 func TestSnapshot(t *testing.T) {
-	ns := createNamespace(t)
-	kept := newDeployment(ns, "kept", 2)
+	ns := namespace(t)
+	kept := deployment(ns, "kept", 2)
 	create(t, kept)
-	awaitAvailable(t, kept)
-	podsInSnapshot := activePods(t, ns, "kept")
-	snapshot, err := env.Snapshot(t.Context())
-	harness.Must(t, err)
-
+	available(t, kept)
+	before := pods(t, ns, "kept")
+	clean, err := env.Snapshot(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
 	for round := range 10 {
-		added := newDeployment(ns, "added", 2)
-		create(t, added)
-		awaitAvailable(t, added)
-		harness.Must(t, c.Delete(t.Context(), kept))
-
-		// Each round interrupts the deletion of the pods at a later moment.
-		time.Sleep(time.Duration(round) * 5 * time.Millisecond)
-		harness.Must(t, env.Restore(t.Context(), snapshot))
-
-		if err := reload(t, added); !apierrors.IsNotFound(err) {
-			t.Errorf("round %d: reading the added Deployment: got error %v, want NotFound", round, err)
+		made := deployment(ns, "made", 2)
+		create(t, made)
+		available(t, made)
+		if err := c.Delete(t.Context(), kept); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Duration(round) * 5 * time.Millisecond) // the pods are deleted at some time in there
+		if err := env.Restore(t.Context(), clean); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Get(t.Context(), client.ObjectKeyFromObject(made), made); !apierrors.IsNotFound(err) {
+			t.Errorf("round %d: what was made is there: %v", round, err)
 		}
 	}
-
-	// The controllers still work, and have not resumed an interrupted deletion.
-	last := newDeployment(ns, "added", 3)
+	last := deployment(ns, "made", 3)
 	create(t, last)
-	awaitAvailable(t, last)
-	awaitAvailable(t, kept)
-	for _, pod := range podsInSnapshot {
-		harness.Must(t, reload(t, &pod))
-		expect.Equal(t, "deletionTimestamp of "+pod.Name, pod.DeletionTimestamp, nil)
+	available(t, last)
+	available(t, kept)
+	for _, p := range before {
+		if err := c.Get(t.Context(), client.ObjectKeyFromObject(&p), &p); err != nil || p.DeletionTimestamp != nil {
+			t.Errorf("a pod of the snapshot is deleted at %v: %v", p.DeletionTimestamp, err)
+		}
 	}
 }

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package debugpage_test checks the reports of loops, and looks at the debug page with a real
-// browser. For the page, the API server is the one of package servertest.
+// Package debugpage_test checks the reports of loops, and looks at the debug page with a real browser. For the page, the API
+// server is the one of package servertest.
 package debugpage_test
 
 import (
@@ -31,34 +31,28 @@ import (
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// timeout is how long anything may take, on a machine that does other things.
-const timeout = time.Minute
+// patience is how long anything may take, on a machine that does other things.
+const patience = time.Minute
 
 var addressInLog = regexp.MustCompile(`"url"="(http://127\.0\.0\.1:\d+/debug/controllers/)"`)
 
-// startManager starts a manager with two controllers and returns the address of its
+// start starts a manager with two controllers and returns the address of its
 // debug page, as the log shows it. The controller "clock" is in a loop.
-func startManager(t *testing.T) string {
+func start(t *testing.T) string {
 	server := servertest.New()
 	for i := range 30 {
-		server.Put(&corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("settings-%d", i)},
-		})
+		server.Put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("settings-%d", i)}})
 	}
 	server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}})
-
 	address := make(chan string, 1)
 	mgr, err := manager.New(server.Config(), manager.Options{
 		Metrics: metricsserver.Options{BindAddress: "0"}, PprofBindAddress: "127.0.0.1:0",
-		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) {
-			return server.Mapper(), nil
-		},
+		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return server.Mapper(), nil },
 		Logger: funcr.New(func(_, line string) {
 			if found := addressInLog.FindStringSubmatch(line); found != nil {
 				address <- found[1]
@@ -67,11 +61,24 @@ func startManager(t *testing.T) string {
 	})
 	must(t, err)
 	must(t, corev1.AddToScheme(mgr.GetScheme()))
-	must(t, builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).Named("clock").
-		Complete(writeTimeToStatus(mgr.GetClient())))
-	must(t, builder.ControllerManagedBy(mgr).For(&corev1.ConfigMap{}).
-		Complete(reconcile.Func(failForOneConfigMap)))
-
+	c := mgr.GetClient()
+	must(t, builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).Named("clock").Complete(reconcile.Func(
+		func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+			pod := &corev1.Pod{}
+			if err := c.Get(ctx, req.NamespacedName, pod); err != nil {
+				return reconcile.Result{}, client.IgnoreNotFound(err)
+			}
+			time.Sleep(20 * time.Millisecond)
+			pod.Status.Message = time.Now().String()
+			return reconcile.Result{}, c.Status().Update(ctx, pod)
+		})))
+	must(t, builder.ControllerManagedBy(mgr).For(&corev1.ConfigMap{}).Complete(reconcile.Func(
+		func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+			if req.Name == "settings-7" {
+				return reconcile.Result{}, fmt.Errorf("parse %s: <b>no port</b>", req.Name)
+			}
+			return reconcile.Result{RequeueAfter: 10 * time.Hour}, nil
+		})))
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctx) }()
@@ -82,31 +89,9 @@ func startManager(t *testing.T) string {
 	return <-address
 }
 
-// writeTimeToStatus returns a reconciler that triggers itself with each of its writes.
-func writeTimeToStatus(c client.Client) reconcile.Func {
-	return func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-		pod := &corev1.Pod{}
-		if err := c.Get(ctx, req.NamespacedName, pod); err != nil {
-			return reconcile.Result{}, client.IgnoreNotFound(err)
-		}
-		time.Sleep(20 * time.Millisecond)
-		pod.Status.Message = time.Now().String()
-		return reconcile.Result{}, c.Status().Update(ctx, pod)
-	}
-}
-
-// failForOneConfigMap fails for settings-7, with HTML in the error that the page must escape.
-func failForOneConfigMap(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
-	if req.Name == "settings-7" {
-		return reconcile.Result{}, fmt.Errorf("parse %s: <b>no port</b>", req.Name)
-	}
-	return reconcile.Result{RequeueAfter: 10 * time.Hour}, nil
-}
-
 var must = harness.Must
 
-// httpGet returns the whole response as text.
-func httpGet(t *testing.T, url string) string {
+func get(t *testing.T, url string) string {
 	t.Helper()
 	recorder := &strings.Builder{}
 	answer, err := http.Get(url)
@@ -119,57 +104,38 @@ func httpGet(t *testing.T, url string) string {
 // browse runs Chromium and returns what it prints.
 func browse(t *testing.T, browser string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-
-	flags := []string{
-		"--headless",
-		"--disable-gpu",
-		"--disable-quic",
-		"--no-first-run",
-		"--disable-background-networking",
-		"--disable-component-update",
-		"--disable-sync",
-		"--user-data-dir=" + t.TempDir(),
-	}
+	flags := []string{"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+		"--user-data-dir=" + t.TempDir()}
 	if os.Geteuid() == 0 {
 		flags = append(flags, "--no-sandbox")
 	}
-
 	cmd := exec.CommandContext(ctx, browser, append(flags, args...)...)
 	cmd.WaitDelay = time.Second
-	var stderr strings.Builder // such as "No usable sandbox"
-	cmd.Stderr = &stderr
+	var complaint strings.Builder // such as "No usable sandbox"
+	cmd.Stderr = &complaint
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %q: %v\n%s", browser, args, err, &stderr)
+		t.Fatalf("%s %q: %v\n%s", browser, args, err, &complaint)
 	}
 	return string(out)
 }
 
-// refreshProbe shows the debug page in a frame, scrolls it and types into it. Once the page has
-// refreshed itself, it reports the scroll position and the typed text.
-const refreshProbe = `<!doctype html>
-<iframe src="/debug/controllers/configmap" width=800 height=300></iframe>
-<p id=result>waiting</p>
-<script>
-document.querySelector('iframe').onload = event => {
-  const page = event.target.contentWindow
-  const firstMain = page.document.querySelector('main')
-  page.scrollTo(0, 200)
-  page.document.querySelector('input').value = 'typed'
+// probe shows the debug page in a frame, scrolls it, waits for the page to
+// refresh itself, and reports where it is then.
+const probe = `<!doctype html><iframe src="/debug/controllers/configmap" width=800 height=300></iframe><p id=result>waiting</p><script>
+document.querySelector('iframe').onload=e=>{
+  const page=e.target.contentWindow,first=page.document.querySelector('main')
+  page.scrollTo(0,200)
+  page.document.querySelector('input').value='typed'
+  const wait=setInterval(()=>{
+    if(page.document.querySelector('main')===first)return
+    clearInterval(wait)
+    result.textContent='refreshed at '+page.scrollY+' '+page.document.querySelector('input').value
+  },100)
+}</script>`
 
-  const poll = setInterval(() => {
-    if (page.document.querySelector('main') === firstMain) return
-    clearInterval(poll)
-    const text = page.document.querySelector('input').value
-    result.textContent = 'refreshed at ' + page.scrollY + ' ' + text
-  }, 100)
-}
-</script>`
-
-// In a real browser, the debug page must show loops and escaped errors, and refresh itself without
-// disturbing the reader.
 func TestPageInBrowser(t *testing.T) {
 	browser, err := exec.LookPath("chromium")
 	if err != nil && testing.Short() {
@@ -178,70 +144,48 @@ func TestPageInBrowser(t *testing.T) {
 	if err != nil {
 		t.Fatalf("install chromium, or run the short form of the tests: %v", err)
 	}
-
-	address := startManager(t)
-	for begun := time.Now(); !strings.Contains(httpGet(t, address), "in a loop"); time.Sleep(time.Second) {
-		if time.Since(begun) > timeout {
+	address := start(t)
+	for begun := time.Now(); !strings.Contains(get(t, address), "in a loop"); time.Sleep(time.Second) {
+		if time.Since(begun) > patience {
 			t.Fatal("the page shows no loop")
 		}
 	}
-
-	checkContent(t, browser, address)
-	checkRefreshKeepsScrollAndInput(t, browser, address)
-	saveScreenshots(t, browser, address)
-}
-
-func checkContent(t *testing.T, browser, address string) {
-	wantByPath := map[string][]string{
-		"": { // the overview
-			`<h2><a href="/debug/controllers/clock">clock</a></h2>`,
-			`class="problem"`,
-			"changes status.message of Pod default/web in each run",
-			"and 22 more", // of the 30 ConfigMaps
-			"&lt;b&gt;no port",
-			"ConfigMap",
-		},
-		"clock/default/web": {
-			"updated Pod: status.message (own write)",
-			"update Pod/status",
-			"more runs like this one",
-			"In a loop",
-		},
+	const dump, time5s = "--dump-dom", "--virtual-time-budget=5000"
+	for path, wants := range map[string][]string{
+		"":                             {`<h2><a href="/debug/controllers/clock">clock</a></h2>`, `class="problem"`, "changes status.message of Pod default/web in each run", "and 22 more", "&lt;b&gt;no port", "ConfigMap"},
+		"clock/default/web":            {"updated Pod: status.message (own write)", "update Pod/status", "more runs like this one", "In a loop"},
 		"configmap/default/settings-7": {"&lt;b&gt;no port&lt;/b&gt;"},
-	}
-	for path, wants := range wantByPath {
-		page := browse(t, browser, "--dump-dom", address+path)
+	} {
+		page := browse(t, browser, dump, address+path)
 		for _, want := range wants {
-			expect.Contains(t, "page /"+path, page, want)
+			if !strings.Contains(page, want) {
+				t.Errorf("%s lacks %q:\n%s", path, want, page)
+			}
 		}
 	}
-}
 
-func checkRefreshKeepsScrollAndInput(t *testing.T, browser, address string) {
-	// A script can only look into a frame of its own origin, so one server serves both.
 	target, err := url.Parse(address)
 	must(t, err)
 	target.Path = ""
 	mux := http.NewServeMux()
 	mux.Handle("/debug/", httputil.NewSingleHostReverseProxy(target))
-	mux.HandleFunc("/probe", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, refreshProbe) })
-	sameOrigin := httptest.NewServer(mux)
-	defer sameOrigin.Close()
-
-	page := browse(t, browser, "--dump-dom", "--virtual-time-budget=5000", sameOrigin.URL+"/probe")
-
-	expect.Contains(t, "result of the probe", page, "refreshed at 200 typed")
+	mux.HandleFunc("/probe", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, probe) })
+	own := httptest.NewServer(mux)
+	defer own.Close()
+	if page := browse(t, browser, dump, time5s, own.URL+"/probe"); !strings.Contains(page, "refreshed at 200 typed") {
+		t.Errorf("the page was not refreshed in place: %s", page)
+	}
+	screenshots(t, browser, address)
 }
 
-// saveScreenshots saves pictures for a human to look at, if go test has -artifacts.
-func saveScreenshots(t *testing.T, browser, address string) {
+// screenshots saves pictures for a human to look at, if go test has -artifacts.
+func screenshots(t *testing.T, browser, address string) {
 	if wanted := flag.Lookup("test.artifacts"); wanted == nil || wanted.Value.String() != "true" {
 		return
 	}
 	for name, path := range map[string]string{"overview": "", "object": "clock/default/web"} {
 		for device, size := range map[string]string{"desktop": "1200,900", "phone": "390,1200"} {
-			browse(t, browser, "--window-size="+size,
-				"--screenshot="+filepath.Join(t.ArtifactDir(), name+"-"+device+".png"), address+path)
+			browse(t, browser, "--window-size="+size, "--screenshot="+filepath.Join(t.ArtifactDir(), name+"-"+device+".png"), address+path)
 		}
 	}
 }

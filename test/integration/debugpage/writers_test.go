@@ -97,7 +97,7 @@ func firstLoopReport(t *testing.T, processes []string, kubeconfig []byte) string
 		t.Cleanup(func() { must(t, input.Close(), cmd.Wait()) })
 	}
 
-	must(t, logs.SetReadDeadline(time.Now().Add(timeout)))
+	must(t, logs.SetReadDeadline(time.Now().Add(patience)))
 	report, err := bufio.NewReader(logs).ReadString('\n')
 	if err != nil {
 		t.Fatalf("no loop was reported: %v", err)

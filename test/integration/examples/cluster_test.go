@@ -4,122 +4,98 @@
 package examples_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// startCluster starts a simulated cluster without the named controllers. It returns a client, and
-// the flag that connects an example to that cluster.
-func startCluster(t *testing.T, withoutControllers ...string) (c client.Client, kubeconfigFlag string) {
+// cluster starts a simulated cluster without these controllers, and returns a client and the argument that leads the example there.
+func cluster(t *testing.T, without ...string) (client.Client, string) {
 	t.Helper()
-	env := &envtest.Environment{Cluster: true, WithoutControllers: withoutControllers}
-	c, err := client.New(harness.Start(t, env), client.Options{})
-	harness.Must(t, err)
-
+	env := &envtest.Environment{Cluster: true, WithoutControllers: without}
+	config := harness.Start(t, env)
+	c, err := client.New(config, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	path := filepath.Join(t.TempDir(), "kubeconfig")
-	harness.Must(t, os.WriteFile(path, env.KubeConfig, 0o600))
+	if err := os.WriteFile(path, env.KubeConfig, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	return c, "--kubeconfig=" + path
 }
 
-// As in "make run", the example replaces the cluster's ReplicaSet controller. Both its own sample
-// and the ReplicaSets of a Deployment must get their pods.
+// What make run does: the example is the ReplicaSet controller of a cluster, also below Kubernetes' own Deployments.
 func TestReplicaSetInACluster(t *testing.T) {
-	c, kubeconfigFlag := startCluster(t, "replicaset")
-	p := startExample(t, "replicaset", "--sample", kubeconfigFlag)
-	p.eventually("a command to try is printed after the first reconcile", func() error {
-		_, afterReconcile, _ := strings.Cut(p.output.String(), "Scaled pods from 0 to ")
-		if !strings.Contains(afterReconcile, "kubectl scale replicaset web") {
-			return fmt.Errorf("there is no kubectl command in %q", afterReconcile)
+	c, to := cluster(t, "replicaset")
+	p := start(t, "replicaset", "--sample", to)
+	p.eventually("the advice follows the log of the first reconcile", func() error {
+		_, rest, _ := strings.Cut(p.said.String(), "Scaled pods from 0 to ")
+		if !strings.Contains(rest, "kubectl scale replicaset web") {
+			return fmt.Errorf("it is not in %q", rest)
 		}
 		return nil
 	})
-
 	labels := map[string]string{"app": "hello"}
-	deployment := &appsv1.Deployment{
+	d := &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "hello"},
-		Spec: appsv1.DeploymentSpec{
-			Replicas: new(int32(3)),
-			Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: labels},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "hello", Image: "hello"}}},
-			},
-		},
+		Spec: appsv1.DeploymentSpec{Replicas: new(int32(3)), Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: corev1.PodTemplateSpec{
+			ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "hello", Image: "hello"}}},
+		}},
 	}
-	harness.Must(t, c.Create(t.Context(), deployment))
-
-	for _, step := range []struct {
+	if err := c.Create(t.Context(), d); err != nil {
+		t.Fatal(err)
+	}
+	for _, change := range []struct {
 		name, image string
 		replicas    int32
-	}{
-		{name: "created", image: "hello", replicas: 3},
-		{name: "updated", image: "hello:2", replicas: 3},
-		{name: "rolled back", image: "hello", replicas: 3},
-		{name: "scaled", image: "hello", replicas: 5},
-	} {
-		before := deployment.DeepCopy()
-		deployment.Spec.Template.Spec.Containers[0].Image = step.image
-		deployment.Spec.Replicas = new(step.replicas)
-		harness.Must(t, c.Patch(t.Context(), deployment, client.MergeFrom(before)))
-
-		p.eventually("all pods are ready after the Deployment is "+step.name, func() error {
-			return errors.Join(checkSampleReady(t, c), checkRolledOut(t, c, deployment, step.replicas))
+	}{{"created", "hello", 3}, {"updated", "hello:2", 3}, {"undone", "hello", 3}, {"scaled", "hello", 5}} {
+		before := d.DeepCopy()
+		d.Spec.Template.Spec.Containers[0].Image, d.Spec.Replicas = change.image, &change.replicas
+		if err := c.Patch(t.Context(), d, client.MergeFrom(before)); err != nil {
+			t.Fatal(err)
+		}
+		p.eventually("the sample and the Deployment are ready when it is "+change.name, func() error {
+			web := &appsv1.ReplicaSet{}
+			if err := c.Get(t.Context(), sample, web); err != nil {
+				return err
+			}
+			if err := c.Get(t.Context(), client.ObjectKeyFromObject(d), d); err != nil {
+				return err
+			}
+			s, n := d.Status, change.replicas
+			if web.Status.ReadyReplicas != 3 || s.ObservedGeneration != d.Generation || s.AvailableReplicas != n || s.UpdatedReplicas != n || s.Replicas != n {
+				return fmt.Errorf("%+v, %+v", web.Status, s)
+			}
+			return nil
 		})
 	}
-	p.stopGracefully()
+	p.interrupt()
 }
 
-// checkSampleReady returns an error unless all pods of the ReplicaSet from --sample are ready.
-func checkSampleReady(t *testing.T, c client.Client) error {
-	var set appsv1.ReplicaSet
-	if err := c.Get(t.Context(), sampleKey, &set); err != nil {
-		return err
-	}
-	if set.Status.ReadyReplicas != sampleReplicas {
-		return fmt.Errorf("the sample has %d ready pods, want %d", set.Status.ReadyReplicas, sampleReplicas)
-	}
-	return nil
-}
-
-// checkRolledOut reads d, and returns an error unless it has this many available pods and no old
-// ones.
-func checkRolledOut(t *testing.T, c client.Client, d *appsv1.Deployment, want int32) error {
-	if err := c.Get(t.Context(), client.ObjectKeyFromObject(d), d); err != nil {
-		return err
-	}
-	isRolledOut := d.Status.ObservedGeneration == d.Generation &&
-		d.Status.AvailableReplicas == want &&
-		d.Status.UpdatedReplicas == want &&
-		d.Status.Replicas == want
-	if !isRolledOut {
-		return fmt.Errorf("got the status %+v, want %d pods of generation %d", d.Status, want, d.Generation)
-	}
-	return nil
-}
-
-// If the cluster has its own ReplicaSet controller, the example starts only with --force, because
-// the two would fight over every pod.
+// Two controllers would fight over every pod.
 func TestReplicaSetRefusesARival(t *testing.T) {
-	_, kubeconfigFlag := startCluster(t)
-
-	p := startExample(t, "replicaset", kubeconfigFlag)
-	expect.Equal(t, "exit code", p.awaitExit(), 1)
-	expect.Contains(t, "output", p.output.String(), "already has a ReplicaSet controller")
-
+	_, to := cluster(t)
+	p := start(t, "replicaset", to)
+	select {
+	case <-p.exited:
+	case <-time.After(timeout):
+		t.Fatalf("it runs on; it said:\n%s", p.said)
+	}
+	if code, said := p.cmd.ProcessState.ExitCode(), p.said.String(); code != 1 || !strings.Contains(said, "already has a ReplicaSet controller") {
+		t.Errorf("it ended with %d and said:\n%s", code, said)
+	}
 	probes := freeAddress(t)
-	forced := startExample(t, "replicaset", kubeconfigFlag, "--force", "--health-probe-bind-address="+probes)
-	forced.awaitReady(probes)
+	start(t, "replicaset", to, "--force", "--health-probe-bind-address="+probes).awaitReady(probes)
 }

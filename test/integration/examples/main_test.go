@@ -18,7 +18,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,7 +29,6 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -40,16 +38,14 @@ const (
 	timeout = time.Minute
 	// pollInterval is the time between two checks.
 	pollInterval = 50 * time.Millisecond
-	// kubeconfigEntry is the name of the cluster, the user and the context in the kubeconfig.
-	kubeconfigEntry = "test"
 )
 
 var (
-	config         *rest.Config  // has all permissions
-	live           client.Client // has no cache
-	serverWarnings = &warnings{} // the warnings that live has received
-	kubeconfig     string        // the path of a kubeconfig with all permissions
-	binDir         string        // the directory with the built examples
+	config     *rest.Config // has all permissions
+	live       client.Client
+	received   = &warnings{} // the warnings of the API server
+	kubeconfig string
+	binaries   string // the folder with the programs
 )
 
 func TestMain(m *testing.M) {
@@ -57,7 +53,6 @@ func TestMain(m *testing.M) {
 	os.Exit(run(m))
 }
 
-// run builds the ReplicaSet example, and runs the tests on one shared API server.
 func run(m *testing.M) int {
 	fail := func(err error) int {
 		fmt.Fprintln(os.Stderr, err)
@@ -68,52 +63,35 @@ func run(m *testing.M) int {
 		return fail(err)
 	}
 	defer os.RemoveAll(folder)
-
-	binDir, kubeconfig = folder, filepath.Join(folder, "kubeconfig")
-	if err := buildExample("replicaset"); err != nil {
-		return fail(err)
+	binaries, kubeconfig = folder, filepath.Join(folder, "kubeconfig")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", folder, "github.com/wherry-dev/wherry/examples/replicaset")
+	build.Stderr = os.Stderr
+	if err := build.Run(); err != nil {
+		return fail(fmt.Errorf("build the example: %w", err))
 	}
-
 	return harness.Run(m, &envtest.Environment{}, func(admin *rest.Config) error {
 		config = admin
 		return errors.Join(writeKubeconfig(), makeClient())
 	})
 }
 
-// buildExample compiles the program examples/name into binDir.
-func buildExample(name string) error {
-	mainPackage := "github.com/wherry-dev/wherry/examples/" + name
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", binDir, mainPackage)
-	if output, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", mainPackage, err, output)
-	}
-	return nil
-}
-
 func writeKubeconfig() error {
-	file := clientcmdapi.NewConfig()
-	file.Clusters[kubeconfigEntry] = &clientcmdapi.Cluster{
-		Server:                   config.Host,
-		CertificateAuthorityData: config.CAData,
-	}
-	file.AuthInfos[kubeconfigEntry] = &clientcmdapi.AuthInfo{
-		Token:                 config.BearerToken,
-		ClientCertificateData: config.CertData,
-		ClientKeyData:         config.KeyData,
-	}
-	file.Contexts[kubeconfigEntry] = &clientcmdapi.Context{Cluster: kubeconfigEntry, AuthInfo: kubeconfigEntry}
-	file.CurrentContext = kubeconfigEntry
-	return clientcmd.WriteToFile(*file, kubeconfig)
+	k := clientcmdapi.NewConfig()
+	k.Clusters["x"] = &clientcmdapi.Cluster{Server: config.Host, CertificateAuthorityData: config.CAData}
+	k.AuthInfos["x"] = &clientcmdapi.AuthInfo{Token: config.BearerToken, ClientCertificateData: config.CertData, ClientKeyData: config.KeyData}
+	k.Contexts["x"] = &clientcmdapi.Context{Cluster: "x", AuthInfo: "x"}
+	k.CurrentContext = "x"
+	return clientcmd.WriteToFile(*k, kubeconfig)
 }
 
 func makeClient() (err error) {
 	withWarnings := rest.CopyConfig(config)
-	withWarnings.WarningHandler = serverWarnings
+	withWarnings.WarningHandler = received
 	live, err = client.New(withWarnings, client.Options{})
 	return err
 }
 
-// warnings is a rest.WarningHandler that collects the warnings of the API server.
+// warnings contains the warnings of the API server.
 type warnings struct {
 	mu  sync.Mutex
 	all []string
@@ -125,20 +103,18 @@ func (w *warnings) HandleWarningHeader(_ int, _ string, text string) {
 	w.all = append(w.all, text)
 }
 
-// take returns the warnings since its last call.
 func (w *warnings) take() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	taken := w.all
-	w.all = nil
-	return taken
+	defer func() { w.all = nil }()
+	return w.all
 }
 
 // program is a running example.
 type program struct {
 	*testing.T
 	cmd    *exec.Cmd
-	output *safeBuffer   // stdout and stderr; logged if the test fails
+	said   *safeBuffer
 	exited chan struct{} // closed when the program has ended
 }
 
@@ -160,54 +136,47 @@ func (b *safeBuffer) String() string {
 	return b.b.String()
 }
 
-// startExample runs an example until it is stopped, or until the test ends.
-func startExample(t *testing.T, name string, args ...string) *program {
+// start runs an example until it is stopped, or until the test ends.
+func start(t *testing.T, name string, args ...string) *program {
 	t.Helper()
-	return startExampleWithKubeconfig(t, kubeconfig, name, args...)
+	return startWith(t, kubeconfig, name, args...)
 }
 
-func startExampleWithKubeconfig(t *testing.T, kubeconfig, name string, args ...string) *program {
+func startWith(t *testing.T, kubeconfig, name string, args ...string) *program {
 	t.Helper()
-	p := &program{
-		T:      t,
-		cmd:    exec.Command(filepath.Join(binDir, name), args...),
-		output: &safeBuffer{},
-		exited: make(chan struct{}),
-	}
+	p := &program{T: t, cmd: exec.Command(filepath.Join(binaries, name), args...), said: &safeBuffer{}, exited: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
-	p.cmd.Stdout, p.cmd.Stderr = p.output, p.output
-
-	harness.Must(t, p.cmd.Start())
+	p.cmd.Stdout, p.cmd.Stderr = p.said, p.said
+	if err := p.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
 	go func() { // ends with the process; kill waits for it
 		_ = p.cmd.Wait()
 		close(p.exited)
 	}()
-
 	t.Cleanup(func() {
 		p.kill()
 		if t.Failed() {
-			t.Logf("output of %s:\n%s", name, p.output)
+			t.Logf("output of %s:\n%s", name, p.said)
 		}
 	})
 	return p
 }
 
-// stopGracefully stops the program like Ctrl-C and waits for it. Its exit status must be 0.
-func (p *program) stopGracefully() {
+// interrupt stops the program like Ctrl-C and waits for it. Its exit status must be 0.
+func (p *program) interrupt() {
 	p.Helper()
-	harness.Must(p, p.cmd.Process.Signal(os.Interrupt))
-	expect.Equal(p, "exit code after an interrupt", p.awaitExit(), 0)
-}
-
-// awaitExit waits until the program has ended, and returns its exit code.
-func (p *program) awaitExit() int {
-	p.Helper()
+	if err := p.cmd.Process.Signal(os.Interrupt); err != nil {
+		p.Fatal(err)
+	}
 	select {
 	case <-p.exited:
+		if code := p.cmd.ProcessState.ExitCode(); code != 0 {
+			p.Errorf("it ended with status %d; output:\n%s", code, p.said)
+		}
 	case <-time.After(timeout):
-		p.Fatalf("the program did not end within %v", timeout)
+		p.Fatalf("it did not end within %v; output:\n%s", timeout, p.said)
 	}
-	return p.cmd.ProcessState.ExitCode()
 }
 
 // kill kills the program if it is still running.
@@ -216,7 +185,7 @@ func (p *program) kill() {
 	<-p.exited
 }
 
-// eventually waits until check returns nil. It fails at once if the program ends before that.
+// eventually waits until check returns nil.
 func (p *program) eventually(what string, check func() error) {
 	p.Helper()
 	tick := time.NewTicker(pollInterval)
@@ -228,7 +197,7 @@ func (p *program) eventually(what string, check func() error) {
 		}
 		select {
 		case <-p.exited:
-			p.Fatalf("%s: the program ended; output:\n%s", what, p.output)
+			p.Fatalf("%s: the program ended; output:\n%s", what, p.said)
 		default:
 		}
 		if time.Now().After(end) {
@@ -237,22 +206,11 @@ func (p *program) eventually(what string, check func() error) {
 	}
 }
 
-// awaitOutput waits until the program has printed text.
-func (p *program) awaitOutput(text string) {
-	p.Helper()
-	p.eventually("the program's output", func() error {
-		if !strings.Contains(p.output.String(), text) {
-			return fmt.Errorf("it lacks %q", text)
-		}
-		return nil
-	})
-}
-
 // awaitReady waits until the readiness probe at address succeeds, and returns its page.
 func (p *program) awaitReady(address string) (page string) {
 	p.Helper()
 	p.eventually("ready", func() error {
-		code, body, err := httpGet("http://"+address+"/readyz?verbose", "")
+		code, body, err := get("http://"+address+"/readyz?verbose", "")
 		if err == nil && code != http.StatusOK {
 			err = fmt.Errorf("%d: %s", code, body)
 		}
@@ -262,8 +220,8 @@ func (p *program) awaitReady(address string) (page string) {
 	return page
 }
 
-// httpGet reads a page with a bearer token, if there is one. It accepts every certificate.
-func httpGet(url, token string) (code int, body string, err error) {
+// get reads a page with a bearer token, if there is one. It accepts every certificate.
+func get(url, token string) (code int, body string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -273,7 +231,6 @@ func httpGet(url, token string) (code int, body string, err error) {
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
 	resp, err := (&http.Client{Transport: transport}).Do(req)
 	if err != nil {
@@ -284,8 +241,8 @@ func httpGet(url, token string) (code int, body string, err error) {
 	return resp.StatusCode, string(b), err
 }
 
-// freeAddress returns a free loopback address. Its port is below the range that operating systems
-// assign automatically, so it stays free.
+// freeAddress returns a free loopback address. Its port is not in the range that operating systems assign automatically, so it
+// stays free.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	var err error

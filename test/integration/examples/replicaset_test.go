@@ -11,14 +11,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -26,377 +25,334 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/examples/replicaset/podwebhook"
-	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook"
 )
 
-// These tests run examples/replicaset, which has a ReplicaSet controller and two webhooks for pods.
+var sample = client.ObjectKey{Namespace: "default", Name: "web"}
 
-// sampleKey and sampleReplicas describe the ReplicaSet that the flag --sample creates.
-var sampleKey = client.ObjectKey{Namespace: "default", Name: "web"}
-
-const sampleReplicas = 3
-
-// immediately deletes a pod without waiting for a kubelet.
-const immediately = client.GracePeriodSeconds(0)
-
-// readSample returns the sample ReplicaSet and its pods, without those that are being deleted.
-func readSample(t *testing.T) (set *appsv1.ReplicaSet, pods []corev1.Pod, err error) {
+// pods returns the sample ReplicaSet and its pods, without those that are being deleted.
+func pods(t *testing.T) (of *appsv1.ReplicaSet, alive []corev1.Pod, err error) {
 	t.Helper()
-	set = &appsv1.ReplicaSet{}
-	if err := live.Get(t.Context(), sampleKey, set); err != nil {
+	of = &appsv1.ReplicaSet{}
+	if err := live.Get(t.Context(), sample, of); err != nil {
 		return nil, nil, err
 	}
-
 	var list corev1.PodList
-	if err := live.List(t.Context(), &list, client.InNamespace(sampleKey.Namespace)); err != nil {
+	if err := live.List(t.Context(), &list, client.InNamespace(sample.Namespace)); err != nil {
 		return nil, nil, err
 	}
-	for _, pod := range list.Items {
-		if metav1.IsControlledBy(&pod, set) && pod.DeletionTimestamp == nil {
-			pods = append(pods, pod)
+	for _, p := range list.Items {
+		if metav1.IsControlledBy(&p, of) && p.DeletionTimestamp == nil {
+			alive = append(alive, p)
 		}
 	}
-	return set, pods, nil
+	return of, alive, nil
 }
 
-// unownedPod returns a pod that has nothing to do with the sample.
-func unownedPod(name string) *corev1.Pod {
-	labels := map[string]string{"app": "other"}
+// invalidPod returns a pod that the sample controls but that does not match it.
+func invalidPod(of *appsv1.ReplicaSet, name string) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: sampleKey.Namespace, Name: name, Labels: labels},
-		Spec: corev1.PodSpec{
-			RestartPolicy: corev1.RestartPolicyNever,
-			Containers:    []corev1.Container{{Name: "c", Image: "example.com/c:1"}},
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: of.Namespace, Name: name, Labels: map[string]string{"app": "other"},
+			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(of, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))},
 		},
+		Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever, Containers: []corev1.Container{{Name: "c", Image: "example.com/c:1"}}},
 	}
 }
 
-// invalidPod returns a pod that owner controls, and that breaks two rules of the webhook: its
-// labels do not match the selector, and its restartPolicy is Never.
-func invalidPod(owner *appsv1.ReplicaSet, name string) *corev1.Pod {
-	pod := unownedPod(name)
-	ref := metav1.NewControllerRef(owner, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))
-	pod.OwnerReferences = []metav1.OwnerReference{*ref}
-	return pod
-}
-
-// webhookKey names both the mutating and the validating webhook configuration of the example.
-var webhookKey = client.ObjectKey{Name: "replicaset-pods"}
-
-// readWebhookEndpoint returns the URL and the CA of the mutating webhook. It returns an error
-// unless both configurations exist.
-func readWebhookEndpoint(t *testing.T) (*admissionregistrationv1.WebhookClientConfig, error) {
-	var mutating admissionregistrationv1.MutatingWebhookConfiguration
-	if err := live.Get(t.Context(), webhookKey, &mutating); err != nil {
-		return nil, err
-	}
-	var validating admissionregistrationv1.ValidatingWebhookConfiguration
-	return &mutating.Webhooks[0].ClientConfig, live.Get(t.Context(), webhookKey, &validating)
-}
-
-func expectNoWebhookConfigurations(t *testing.T) {
+// configurations reads the webhook configurations of the example.
+func configurations(t *testing.T) (*admissionregistrationv1.MutatingWebhookConfiguration, *admissionregistrationv1.ValidatingWebhookConfiguration, error) {
 	t.Helper()
-	for _, obj := range []client.Object{
-		&admissionregistrationv1.MutatingWebhookConfiguration{},
-		&admissionregistrationv1.ValidatingWebhookConfiguration{},
-	} {
-		if err := live.Get(t.Context(), webhookKey, obj); !apierrors.IsNotFound(err) {
-			t.Errorf("reading the %T: got error %v, want NotFound", obj, err)
-		}
-	}
+	m, v := &admissionregistrationv1.MutatingWebhookConfiguration{}, &admissionregistrationv1.ValidatingWebhookConfiguration{}
+	err := errors.Join(live.Get(t.Context(), client.ObjectKey{Name: "replicaset-pods"}, m), live.Get(t.Context(), client.ObjectKey{Name: "replicaset-pods"}, v))
+	return m, v, err
 }
 
-// awaitInvalidPodRefused waits until the API server calls the validating webhook, and checks the
-// error.
-func (p *program) awaitInvalidPodRefused(name string) {
+// awaitRefusal waits until the API server refuses an invalid pod. New webhook configurations need some time.
+func (p *program) awaitRefusal(name string) {
 	p.Helper()
-	var createErr error
-	p.eventually("an invalid pod is refused", func() error {
-		set, _, err := readSample(p.T)
+	p.eventually("a misfit is refused", func() error {
+		of, _, err := pods(p.T)
 		if err != nil {
 			return err
 		}
-		pod := invalidPod(set, name)
-		if createErr = live.Create(p.Context(), pod); createErr == nil {
-			return errors.Join(errors.New("it was accepted"), live.Delete(p.Context(), pod, immediately))
+		m := invalidPod(of, name)
+		err = live.Create(p.Context(), m)
+		if err == nil {
+			return errors.Join(errors.New("it was accepted"), live.Delete(p.Context(), m, client.GracePeriodSeconds(0)))
+		}
+		var status apierrors.APIStatus
+		if !errors.As(err, &status) || !apierrors.IsInvalid(err) || len(status.Status().Details.Causes) != 2 || !strings.Contains(err.Error(), `selector "app=web"`) {
+			p.Fatalf("refused with %v", err)
 		}
 		return nil
 	})
+}
 
-	var status apierrors.APIStatus
-	if !errors.As(createErr, &status) || !apierrors.IsInvalid(createErr) {
-		p.Fatalf("got error %v, want Invalid", createErr)
+// expectAccepted checks that an invalid pod is created.
+func expectAccepted(t *testing.T, name string) {
+	t.Helper()
+	of, _, err := pods(t)
+	if err != nil {
+		t.Fatal(err)
 	}
-	expect.Equal(p, "number of causes", len(status.Status().Details.Causes), 2)
-	expect.Contains(p, "error", createErr.Error(), `selector "app=web"`)
+	m := invalidPod(of, name)
+	if err := live.Create(t.Context(), m); err != nil {
+		t.Fatalf("without the webhooks the pod is refused: %v", err)
+	}
+	if err := live.Delete(t.Context(), m, client.GracePeriodSeconds(0)); err != nil {
+		t.Error(err)
+	}
 }
 
-// expectInvalidPodAccepted checks that no webhook stands in the way of new pods.
-func expectInvalidPodAccepted(t *testing.T, name string) {
+// expectClosed checks that nothing listens at the URL of a webhook, so that the API server does not wait for it.
+func expectClosed(t *testing.T, address string) {
 	t.Helper()
-	set, _, err := readSample(t)
-	harness.Must(t, err)
-	pod := invalidPod(set, name)
-	harness.Must(t, live.Create(t.Context(), pod))
-	harness.Must(t, live.Delete(t.Context(), pod, immediately))
-}
-
-// expectClosed checks that nothing listens at a webhook's URL, so the API server does not wait for
-// it.
-func expectClosed(t *testing.T, webhookURL string) {
-	t.Helper()
-	parsed, err := url.Parse(webhookURL)
-	harness.Must(t, err)
-	conn, err := net.DialTimeout("tcp", parsed.Host, timeout)
+	at, err := url.Parse(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.DialTimeout("tcp", at.Host, timeout)
 	if err == nil {
 		_ = conn.Close()
 	}
-	expect.ErrorIs(t, "connecting to "+parsed.Host, err, syscall.ECONNREFUSED)
+	if !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("a connection to %s is not refused: %v", at.Host, err)
+	}
 }
 
-// leaseHolder returns the identity of the example's leader, or "" if the Lease is released.
-func leaseHolder(t *testing.T) string {
-	t.Helper()
-	var lease coordinationv1.Lease
-	key := client.ObjectKey{Namespace: "default", Name: "replicaset.example.com"}
-	harness.Must(t, live.Get(t.Context(), key, &lease))
-	return ptr.Deref(lease.Spec.HolderIdentity, "")
-}
-
-// TestReplicaSet runs the example with leader election, probes and metrics. When it is interrupted,
-// it must remove its webhook configurations and release its Lease.
+// TestReplicaSet runs the example with the flags of make run and of a cluster.
 func TestReplicaSet(t *testing.T) {
 	probes, metrics := freeAddress(t), freeAddress(t)
-	p := startExample(t, "replicaset", "--sample", "--leader-elect",
-		"--health-probe-bind-address="+probes, "--metrics-bind-address="+metrics)
-
+	flags := []string{"--sample", "--leader-elect", "--health-probe-bind-address=" + probes, "--metrics-bind-address=" + metrics}
+	p := start(t, "replicaset", flags...)
 	page := p.awaitReady(probes)
-	for _, check := range []string{"replicasets", "pods", "webhooks", "webhook-certificate"} {
-		expect.Contains(t, "readiness page", page, "[+]"+check+" ok")
+	for _, check := range []string{"[+]replicasets ok", "[+]pods ok", "[+]webhooks ok", "[+]webhook-certificate ok"} {
+		if !strings.Contains(page, check) {
+			t.Errorf("no %q in\n%s", check, page)
+		}
 	}
-	p.eventually("the sample has its pods", func() error {
-		_, pods, err := readSample(t)
-		if err == nil && len(pods) != sampleReplicas {
-			return fmt.Errorf("got %d pods, want %d", len(pods), sampleReplicas)
+	p.eventually("three pods", func() error {
+		_, alive, err := pods(t)
+		if err == nil && len(alive) != 3 {
+			err = fmt.Errorf("%d pods", len(alive))
 		}
 		return err
 	})
-	p.awaitInvalidPodRefused("bad-1")
-
+	p.awaitRefusal("bad-1")
 	t.Run("pods are completed", func(t *testing.T) { testDefaults(t, p) })
 	t.Run("releasing a pod causes a warning", func(t *testing.T) { testReleaseWarning(t, p) })
 	t.Run("metrics", func(t *testing.T) { testMetrics(t, metrics) })
-	if leaseHolder(t) == "" {
-		t.Error("nobody holds the Lease while the program runs")
+	lease := &coordinationv1.Lease{}
+	if err := live.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "replicaset.example.com"}, lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") == "" {
+		t.Errorf("the lease: %v, %+v", err, lease.Spec)
 	}
 
-	p.stopGracefully()
-	expectNoWebhookConfigurations(t)
-	expectInvalidPodAccepted(t, "after-the-stop")
-	expect.Equal(t, "holder of the Lease after the stop", leaseHolder(t), "")
+	p.interrupt()
+	if _, _, err := configurations(t); !apierrors.IsNotFound(err) {
+		t.Errorf("webhook configurations were not deleted: %v", err)
+	}
+	expectAccepted(t, "after-the-stop")
+	if err := live.Get(t.Context(), client.ObjectKeyFromObject(lease), lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") != "" {
+		t.Errorf("the lease was not released: %v, %+v", err, lease.Spec)
+	}
 }
 
-// The mutating webhook sets the default container on new pods of a ReplicaSet, and on no others.
+// testDefaults checks that new pods of a ReplicaSet get the annotation, and others do not.
 func testDefaults(t *testing.T, p *program) {
-	_, oldPods, err := readSample(t)
-	harness.Must(t, err)
-
-	harness.Must(t, live.Delete(t.Context(), &oldPods[0], immediately))
-	p.eventually("the replacement has the annotation", func() error {
-		_, pods, err := readSample(t)
-		for _, pod := range pods {
-			isNew := !containsPod(oldPods, pod.Name)
-			if isNew && pod.Annotations[podwebhook.DefaultContainer] == "web" {
+	_, alive, err := pods(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := map[string]bool{}
+	for _, pod := range alive {
+		old[pod.Name] = true
+	}
+	if err := live.Delete(t.Context(), &alive[0], client.GracePeriodSeconds(0)); err != nil {
+		t.Fatal(err)
+	}
+	p.eventually("its replacement names its container", func() error {
+		_, alive, err := pods(t)
+		for _, pod := range alive {
+			if !old[pod.Name] && pod.Annotations[podwebhook.DefaultContainer] == "web" {
 				return nil
 			}
 		}
-		return errors.Join(err, errors.New("no new pod has it"))
+		return errors.Join(err, errors.New("none does"))
 	})
-
-	unowned := unownedPod("stray")
-	harness.Must(t, live.Create(t.Context(), unowned))
-	expect.Equal(t, "annotation of an unowned pod", unowned.Annotations[podwebhook.DefaultContainer], "")
-	harness.Must(t, live.Delete(t.Context(), unowned, immediately))
+	stray := invalidPod(&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default"}}, "stray")
+	stray.OwnerReferences = nil
+	if err := live.Create(t.Context(), stray); err != nil || stray.Annotations[podwebhook.DefaultContainer] != "" {
+		t.Errorf("a pod without an owner: %v, %v", err, stray.Annotations)
+	}
+	if err := live.Delete(t.Context(), stray, client.GracePeriodSeconds(0)); err != nil {
+		t.Error(err)
+	}
 }
 
-func containsPod(pods []corev1.Pod, name string) bool {
-	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Name == name })
-}
-
-// A user who relabels a pod gets a warning, and the ReplicaSet releases and replaces that pod.
 func testReleaseWarning(t *testing.T, p *program) {
-	_, oldPods, err := readSample(t)
-	harness.Must(t, err)
-	if len(oldPods) == 0 {
-		t.Fatal("the sample has no pods")
+	_, alive, err := pods(t)
+	if err != nil || len(alive) == 0 {
+		t.Fatalf("%d pods, %v", len(alive), err)
 	}
-	released := &oldPods[0]
-	serverWarnings.take() // discards earlier warnings
-
-	relabel := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"app":"debug"}}}`))
-	harness.Must(t, live.Patch(t.Context(), released, relabel))
-
-	const wantWarning = "does not match the selector of ReplicaSet web any more"
-	if got := serverWarnings.take(); len(got) != 1 || !strings.Contains(got[0], wantWarning) {
-		t.Errorf("got the warnings %q, want one with %q", got, wantWarning)
+	out := &alive[0]
+	received.take()
+	if err := live.Patch(t.Context(), out, client.RawPatch(client.Merge.Type(), []byte(`{"metadata":{"labels":{"app":"debug"}}}`))); err != nil {
+		t.Fatal(err)
 	}
-	p.eventually("the pod is released and replaced", func() error {
-		_, pods, err := readSample(t)
-		switch {
-		case err != nil:
-			return err
-		case containsPod(pods, released.Name):
-			return errors.New("the ReplicaSet still controls it")
-		case len(pods) != sampleReplicas:
-			return fmt.Errorf("got %d pods, want %d", len(pods), sampleReplicas)
+	if got := received.take(); len(got) != 1 || !strings.Contains(got[0], "does not match the selector of ReplicaSet web any more") {
+		t.Errorf("warnings: %q", got)
+	}
+	p.eventually("it is released and replaced", func() error {
+		_, alive, err := pods(t)
+		if err == nil && len(alive) != 3 {
+			err = fmt.Errorf("%d pods", len(alive))
 		}
-		return nil
-	})
-	harness.Must(t, live.Delete(t.Context(), released, immediately))
-}
-
-// Only an authorized account gets the metrics. They cover the election, webhooks and controller.
-func testMetrics(t *testing.T, address string) {
-	allowReadingMetrics(t, "replicaset-reader")
-	readerToken := createAccountToken(t, "replicaset-reader")
-	otherToken := createAccountToken(t, "replicaset-other")
-	metricsURL := "https://" + address + "/metrics"
-
-	code, _, err := httpGet(metricsURL, "")
-	harness.Must(t, err)
-	expect.Equal(t, "status without a token", code, http.StatusUnauthorized)
-
-	code, _, err = httpGet(metricsURL, otherToken)
-	harness.Must(t, err)
-	expect.Equal(t, "status without the permission", code, http.StatusForbidden)
-
-	code, page, err := httpGet(metricsURL, readerToken)
-	harness.Must(t, err)
-	expect.Equal(t, "status with the permission", code, http.StatusOK)
-	for _, want := range []string{
-		`leader_election_master_status{name="replicaset.example.com"} 1`,
-		`controller_runtime_webhook_requests_total{code="200",webhook="/validate--v1-pod"}`,
-		`controller_runtime_reconcile_total{controller="replicaset",result="success"}`,
-	} {
-		expect.Contains(t, "metrics", page, want)
-	}
-}
-
-// A killed program leaves its webhook configurations behind. They must not block new pods, and the
-// next run must replace them.
-func TestKilledReplicaSet(t *testing.T) {
-	first := startExample(t, "replicaset", "--sample")
-	first.awaitInvalidPodRefused("bad-2")
-
-	first.kill()
-	stale, err := readWebhookEndpoint(t)
-	harness.Must(t, err)
-	expectClosed(t, *stale.URL)
-	expectInvalidPodAccepted(t, "after-the-kill")
-
-	second := startExample(t, "replicaset", "--sample")
-	second.eventually("the configurations are replaced", func() error {
-		current, err := readWebhookEndpoint(t)
-		if err == nil && bytes.Equal(current.CABundle, stale.CABundle) {
-			return errors.New("they contain the certificate of the killed program")
+		for _, pod := range alive {
+			if pod.Name == out.Name {
+				err = errors.New("the ReplicaSet still controls it")
+			}
 		}
 		return err
 	})
-	second.awaitInvalidPodRefused("bad-3")
-
-	second.stopGracefully()
-	expectNoWebhookConfigurations(t)
+	if err := live.Delete(t.Context(), out, client.GracePeriodSeconds(0)); err != nil {
+		t.Error(err)
+	}
 }
 
-// With --webhook-cert-path, the example serves that certificate, and writes no webhook
+func testMetrics(t *testing.T, address string) {
+	reader, other := token(t, "replicaset-reader", true), token(t, "replicaset-other", false)
+	for who, c := range map[string]struct {
+		token string
+		code  int
+	}{"nobody": {"", 401}, "another user": {other, 403}, "a reader": {reader, 200}} {
+		code, body, err := get("https://"+address+"/metrics", c.token)
+		if err != nil || code != c.code {
+			t.Errorf("%s: %d, want %d; %v", who, code, c.code, err)
+		}
+		if code != 200 {
+			continue
+		}
+		for _, want := range []string{
+			`leader_election_master_status{name="replicaset.example.com"} 1`,
+			`controller_runtime_webhook_requests_total{code="200",webhook="/validate--v1-pod"}`,
+			`controller_runtime_reconcile_total{controller="replicaset",result="success"}`,
+		} {
+			if !strings.Contains(body, want) {
+				t.Errorf("no %s among the metrics", want)
+			}
+		}
+	}
+}
+
+// TestKilledReplicaSet checks that pods can be created after the program was killed, and that the next one replaces its webhook
 // configurations.
+func TestKilledReplicaSet(t *testing.T) {
+	p := start(t, "replicaset", "--sample")
+	p.awaitRefusal("bad-2")
+	p.kill()
+	left, _, err := configurations(t)
+	if err != nil {
+		t.Fatalf("a killed program should leave its webhook configurations: %v", err)
+	}
+	expectClosed(t, *left.Webhooks[0].ClientConfig.URL)
+	expectAccepted(t, "after-the-kill")
+
+	p = start(t, "replicaset", "--sample")
+	p.eventually("the configurations are the next one's", func() error {
+		now, _, err := configurations(t)
+		if err == nil && bytes.Equal(now.Webhooks[0].ClientConfig.CABundle, left.Webhooks[0].ClientConfig.CABundle) {
+			err = errors.New("they contain the certificate of the killed program")
+		}
+		return err
+	})
+	p.awaitRefusal("bad-3")
+	p.interrupt()
+	if _, _, err := configurations(t); !apierrors.IsNotFound(err) {
+		t.Errorf("webhook configurations were not deleted: %v", err)
+	}
+}
+
+// TestReplicaSetWithCertificateFiles checks that the example uses certificate files, and then writes no webhook configurations.
 func TestReplicaSetWithCertificateFiles(t *testing.T) {
-	certDir := t.TempDir()
-	roots := writeCertificate(t, certDir)
+	folder, cert := t.TempDir(), keyPair(t)
+	for name, b := range cert {
+		if err := os.WriteFile(filepath.Join(folder, name), b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
 	address, probes := freeAddress(t), freeAddress(t)
 	_, port, err := net.SplitHostPort(address)
-	harness.Must(t, err)
-
-	p := startExample(t, "replicaset", "--sample",
-		"--webhook-cert-path="+certDir, "--webhook-port="+port, "--health-probe-bind-address="+probes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := start(t, "replicaset", "--sample", "--webhook-cert-path="+folder, "--webhook-port="+port, "--health-probe-bind-address="+probes)
 	p.awaitReady(probes)
-
-	conn, err := tls.Dial("tcp", address, &tls.Config{RootCAs: roots, ServerName: "localhost"})
+	pool := x509.NewCertPool()
+	pool.AppendCertsFromPEM(cert["tls.crt"])
+	conn, err := tls.Dial("tcp", address, &tls.Config{RootCAs: pool, ServerName: "localhost"})
 	if err != nil {
 		t.Fatalf("the webhook server does not use the certificate files: %v", err)
 	}
-	_ = conn.Close()
-	expectNoWebhookConfigurations(t)
-	p.stopGracefully()
+	conn.Close()
+	if _, _, err := configurations(t); !apierrors.IsNotFound(err) {
+		t.Errorf("it wrote webhook configurations: %v", err)
+	}
+	p.interrupt()
 }
 
-// writeCertificate writes a self-signed tls.crt and its tls.key, and returns a pool that trusts it.
-func writeCertificate(t *testing.T, dir string) *x509.CertPool {
+// keyPair returns a certificate and its key in PEM format.
+func keyPair(t *testing.T) map[string][]byte {
 	t.Helper()
-	selfSigned, err := webhook.NewSelfSigned()
-	harness.Must(t, err)
-	var tlsConfig tls.Config
-	selfSigned.TLS(&tlsConfig)
-	pair, err := tlsConfig.GetCertificate(nil)
-	harness.Must(t, err)
+	own, err := webhook.NewSelfSigned()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var c tls.Config
+	own.TLS(&c)
+	pair, err := c.GetCertificate(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	key, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
-	harness.Must(t, err)
-
-	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
-	harness.Must(t, os.WriteFile(filepath.Join(dir, "tls.key"), keyPEM, 0o600))
-	harness.Must(t, os.WriteFile(filepath.Join(dir, "tls.crt"), selfSigned.CABundle, 0o600))
-
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(selfSigned.CABundle)
-	return roots
+	if err != nil {
+		t.Fatal(err)
+	}
+	return map[string][]byte{"tls.crt": own.CABundle, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})}
 }
 
-// With a bad argument, the example exits with code 1, and explains the problem in its last line.
+// TestReplicaSetRefuses checks that errors are reported in one line and with a non-zero exit status.
 func TestReplicaSetRefuses(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	harness.Must(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer taken.Close()
-
-	for name, tc := range map[string]struct {
+	for name, c := range map[string]struct {
 		args []string
 		want string
 	}{
-		"probe port in use": {
-			args: []string{"--health-probe-bind-address=" + taken.Addr().String()},
-			want: "to use another address, set HealthProbeBindAddress in manager.Options",
-		},
-		"metrics port in use": {
-			args: []string{"--metrics-bind-address=" + taken.Addr().String()},
-			want: "to use another address, set Metrics.BindAddress in manager.Options",
-		},
-		"no certificate": {
-			args: []string{"--webhook-cert-path=" + t.TempDir()},
-			want: "use webhook.NewSelfSigned for development",
-		},
-		"no such file": {
-			args: []string{"--webhook-cert-path=" + t.TempDir(), "--webhook-cert-name=no.pem"},
-			want: "no.pem",
-		},
-		"not a port": {args: []string{"--webhook-port=70000"}, want: "--webhook-port 70000 is not a port"},
-		"not a flag": {args: []string{"serve"}, want: `unexpected argument "serve"`},
+		"probe port in use":   {[]string{"--health-probe-bind-address=" + taken.Addr().String()}, "to use another address, set HealthProbeBindAddress in manager.Options"},
+		"metrics port in use": {[]string{"--metrics-bind-address=" + taken.Addr().String()}, "to use another address, set Metrics.BindAddress in manager.Options"},
+		"no certificate":      {[]string{"--webhook-cert-path=" + t.TempDir()}, "use webhook.NewSelfSigned for development"},
+		"no such file":        {[]string{"--webhook-cert-path=" + t.TempDir(), "--webhook-cert-name=no.pem"}, "no.pem"},
+		"not a port":          {[]string{"--webhook-port=70000"}, "--webhook-port 70000 is not a port"},
+		"no flag":             {[]string{"serve"}, `unexpected argument "serve"`},
 	} {
-		t.Run(name, func(t *testing.T) {
-			p := startExample(t, "replicaset", tc.args...)
-
-			expect.Equal(t, "exit code", p.awaitExit(), 1)
-			lines := strings.Split(strings.TrimRight(p.output.String(), "\n"), "\n")
-			lastLine := lines[len(lines)-1]
-			expect.Contains(t, "last line", lastLine, tc.want)
-			if !strings.HasPrefix(lastLine, "replicaset: ") {
-				t.Errorf("the last line %q does not begin with the program's name", lastLine)
-			}
-		})
+		p := start(t, "replicaset", c.args...)
+		select {
+		case <-p.exited:
+		case <-time.After(timeout):
+			t.Fatalf("%s: it is still running; output:\n%s", name, p.said)
+		}
+		last := p.said.String()
+		last = last[strings.LastIndexByte(strings.TrimRight(last, "\n"), '\n')+1:]
+		if p.cmd.ProcessState.ExitCode() != 1 || !strings.HasPrefix(last, "replicaset: ") || !strings.Contains(last, c.want) {
+			t.Errorf("%s: ended with status %d and %q", name, p.cmd.ProcessState.ExitCode(), last)
+		}
 	}
 }

@@ -20,6 +20,9 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// kubeconfigEntry is the name that writeKubeconfig gives to the cluster and the user.
+const kubeconfigEntry = "x"
+
 // TestService runs examples/service, an HTTP server that reports the phases of pods from a cache.
 // With --controller, it also logs pods that have failed.
 func TestService(t *testing.T) {
@@ -33,10 +36,10 @@ func TestService(t *testing.T) {
 			c.AuthInfos[kubeconfigEntry].Impersonate = "nobody"
 		})
 
-		p := startExampleWithKubeconfig(t, unauthorized, "service")
+		p := startWith(t, unauthorized, "service")
 
 		p.awaitOutput("pods is forbidden")
-		p.stopGracefully()
+		p.interrupt()
 	})
 
 	t.Run("without a server", func(t *testing.T) {
@@ -44,10 +47,10 @@ func TestService(t *testing.T) {
 			c.Clusters[kubeconfigEntry].Server = "https://" + freeAddress(t)
 		})
 
-		p := startExampleWithKubeconfig(t, unreachable, "service")
+		p := startWith(t, unreachable, "service")
 
 		p.awaitExit()
-		expect.Contains(t, "output", p.output.String(), "connection refused")
+		expect.Contains(t, "output", p.output(), "connection refused")
 	})
 }
 
@@ -83,7 +86,7 @@ func testService(t *testing.T, withController bool) {
 	address := freeAddress(t)
 	flags := []string{"--address=" + address, fmt.Sprint("--controller=", withController)}
 	checkPhases := func(namespace, want string) error {
-		code, body, err := httpGet("http://"+address+"/pods/"+namespace, "")
+		code, body, err := get("http://"+address+"/pods/"+namespace, "")
 		if err != nil {
 			return err
 		}
@@ -94,7 +97,7 @@ func testService(t *testing.T, withController bool) {
 	}
 
 	// As soon as the service answers at all, its cache has the existing pod.
-	p := startExample(t, "service", flags...)
+	p := start(t, "service", flags...)
 	p.eventually("it listens", func() error { return checkPhases("absent", "{}") })
 	harness.Must(t, checkPhases(pod.Namespace, `{"web":"Pending"}`))
 
@@ -109,7 +112,7 @@ func testService(t *testing.T, withController bool) {
 	p.eventually("it forgets the pod", func() error { return checkPhases(pod.Namespace, "{}") })
 
 	// One page has the metrics of both the process and the library.
-	code, page, err := httpGet("http://"+address+"/metrics", "")
+	code, page, err := get("http://"+address+"/metrics", "")
 	harness.Must(t, err)
 	expect.Equal(t, "status of /metrics", code, http.StatusOK)
 	for linePrefix, wantPresent := range map[string]bool{
@@ -122,8 +125,8 @@ func testService(t *testing.T, withController bool) {
 	}
 
 	// A second service cannot listen on the same address, and exits.
-	second := startExample(t, "service", flags...)
+	second := start(t, "service", flags...)
 	expect.Equal(t, "exit code of the second service", second.awaitExit(), 1)
-	expect.Contains(t, "output of the second service", second.output.String(), "listen tcp "+address)
-	p.stopGracefully()
+	expect.Contains(t, "output of the second service", second.output(), "listen tcp "+address)
+	p.interrupt()
 }

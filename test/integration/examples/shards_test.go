@@ -14,95 +14,81 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// Three processes share eight shards, as in "make run-shards". When one stops, the others take over
-// its shards, so all ReplicaSets are still reconciled.
-func TestShardedReplicaSet(t *testing.T) {
-	const namespaces = 10
-	flags := []string{"--shards=8", "--webhook-port=-1"} // -1 turns the webhooks off
-	first := startExample(t, "replicaset", flags...)
-	second := startExample(t, "replicaset", flags...)
-	third := startExample(t, "replicaset", flags...)
-	first.awaitShardsPerProcess(2, 3, 3)
-
-	var sets []*appsv1.ReplicaSet
-	for i := range namespaces {
-		sets = append(sets, createNamespaceWithReplicaSet(t, fmt.Sprint(i, "-team"), 2))
+// shardsOfReplicas returns how many of the 8 shards each replica has, in ascending order.
+func shardsOfReplicas(t *testing.T) ([]int, error) {
+	var leases coordinationv1.LeaseList
+	if err := live.List(t.Context(), &leases, client.InNamespace("default"), client.HasLabels{"shards.wherry.dev/shard"}); err != nil {
+		return nil, err
 	}
-	first.awaitPodsOfAllShards(2 * namespaces)
-
-	third.stopGracefully()
-	first.awaitShardsPerProcess(4, 4)
-
-	scaleToThree := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":3}}`))
-	for _, set := range sets {
-		harness.Must(t, live.Patch(t.Context(), set, scaleToThree))
-	}
-	first.awaitPodsOfAllShards(3 * namespaces)
-
-	first.stopGracefully()
-	second.stopGracefully()
-}
-
-// createNamespaceWithReplicaSet returns the new ReplicaSet. Its pods have the label app=sharded.
-func createNamespaceWithReplicaSet(t *testing.T, namespace string, replicas int32) *appsv1.ReplicaSet {
-	t.Helper()
-	harness.Must(t, live.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))
-
-	labels := map[string]string{"app": "sharded"}
-	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web"}}
-	set.Spec.Replicas = &replicas
-	set.Spec.Selector = &metav1.LabelSelector{MatchLabels: labels}
-	set.Spec.Template.Labels = labels
-	set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "web", Image: "example.com/web:1"}}
-	harness.Must(t, live.Create(t.Context(), set))
-	return set
-}
-
-// awaitShardsPerProcess waits until the processes hold these numbers of shards, in ascending order.
-// It fails early if p exits.
-func (p *program) awaitShardsPerProcess(want ...int) {
-	p.Helper()
-	p.eventually("the shards are divided", func() error {
-		var leases coordinationv1.LeaseList
-		ofShards := client.HasLabels{"shards.wherry.dev/shard"}
-		if err := live.List(p.Context(), &leases, client.InNamespace("default"), ofShards); err != nil {
-			return err
+	owned := map[string]int{}
+	for _, l := range leases.Items {
+		if holder := ptr.Deref(l.Spec.HolderIdentity, ""); holder != "" {
+			replica, _, _ := strings.Cut(holder, "/")
+			owned[replica]++
 		}
+	}
+	return slices.Sorted(maps.Values(owned)), nil
+}
 
-		// Each shard has a Lease, whose holder begins with the process's identity and a slash.
-		shardsByProcess := map[string]int{}
-		for _, lease := range leases.Items {
-			if holder := ptr.Deref(lease.Spec.HolderIdentity, ""); holder != "" {
-				process, _, _ := strings.Cut(holder, "/")
-				shardsByProcess[process]++
+// TestShardedReplicaSet runs three replicas that share eight shards, as `make run-shards` does, and stops one.
+func TestShardedReplicaSet(t *testing.T) {
+	var all []*program
+	for range 3 {
+		all = append(all, start(t, "replicaset", "--shards=8", "--webhook-port=-1"))
+	}
+	divided := func(p *program, want ...int) {
+		t.Helper()
+		p.eventually(fmt.Sprint("the shards are divided as ", want), func() error {
+			got, err := shardsOfReplicas(t)
+			if err == nil && !slices.Equal(got, want) {
+				err = fmt.Errorf("they are divided as %v", got)
+			}
+			return err
+		})
+	}
+	divided(all[0], 2, 3, 3)
+	for i := range 10 {
+		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(i, "-team")}}
+		labels := map[string]string{"app": "sharded"}
+		set := &appsv1.ReplicaSet{
+			ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "web"},
+			Spec: appsv1.ReplicaSetSpec{Replicas: ptr.To[int32](2), Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: corev1.PodTemplateSpec{
+				ObjectMeta: metav1.ObjectMeta{Labels: labels},
+				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "example.com/web:1"}}},
+			}},
+		}
+		for _, obj := range []client.Object{ns, set} {
+			if err := live.Create(t.Context(), obj); err != nil {
+				t.Fatal(err)
 			}
 		}
-		if got := slices.Sorted(maps.Values(shardsByProcess)); !slices.Equal(got, want) {
-			return fmt.Errorf("got %v shards per process, want %v", got, want)
-		}
-		return nil
-	})
-}
-
-// awaitPodsOfAllShards waits until this many pods have the label app=sharded. It fails early if p
-// exits.
-func (p *program) awaitPodsOfAllShards(want int) {
-	p.Helper()
-	p.eventually("all ReplicaSets have their pods", func() error {
-		var pods corev1.PodList
-		if err := live.List(p.Context(), &pods, client.MatchingLabels{"app": "sharded"}); err != nil {
+	}
+	havePods := func(p *program, want int) {
+		t.Helper()
+		p.eventually(fmt.Sprint(want, " pods"), func() error {
+			var pods corev1.PodList
+			err := live.List(t.Context(), &pods, client.MatchingLabels{"app": "sharded"})
+			if err == nil && len(pods.Items) != want {
+				err = fmt.Errorf("%d pods", len(pods.Items))
+			}
 			return err
+		})
+	}
+	havePods(all[0], 20)
+	all[2].interrupt()
+	divided(all[0], 4, 4)
+	for i := range 10 {
+		set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: fmt.Sprint(i, "-team"), Name: "web"}}
+		if err := live.Patch(t.Context(), set, client.RawPatch(client.Merge.Type(), []byte(`{"spec":{"replicas":3}}`))); err != nil {
+			t.Fatal(err)
 		}
-		if len(pods.Items) != want {
-			return fmt.Errorf("got %d pods, want %d", len(pods.Items), want)
-		}
-		return nil
-	})
+	}
+	havePods(all[0], 30)
+	all[0].interrupt()
+	all[1].interrupt()
 }

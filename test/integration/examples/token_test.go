@@ -12,37 +12,33 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// createAccountToken creates a ServiceAccount in the namespace "default", and returns a bearer
-// token for it.
-func createAccountToken(t *testing.T, name string) string {
+// token creates a service account and returns a token for it. If may is true, the account can read metrics.
+func token(t *testing.T, name string, may bool) string {
 	t.Helper()
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
-	createIfMissing(t, account)
-
+	objects := []client.Object{account}
+	if may {
+		objects = append(objects,
+			&rbacv1.ClusterRole{
+				ObjectMeta: metav1.ObjectMeta{Name: name},
+				Rules:      []rbacv1.PolicyRule{{NonResourceURLs: []string{"/metrics"}, Verbs: []string{"get"}}},
+			},
+			&rbacv1.ClusterRoleBinding{
+				ObjectMeta: metav1.ObjectMeta{Name: name},
+				RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: name},
+				Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: "default", Name: name}},
+			})
+	}
+	for _, o := range objects {
+		if err := client.IgnoreAlreadyExists(live.Create(t.Context(), o)); err != nil { // it exists after an earlier run of the test
+			t.Fatal(err)
+		}
+	}
 	request := &authenticationv1.TokenRequest{}
-	harness.Must(t, live.SubResource("token").Create(t.Context(), account, request))
+	if err := live.SubResource("token").Create(t.Context(), account, request); err != nil {
+		t.Fatal(err)
+	}
 	return request.Status.Token
-}
-
-// allowReadingMetrics lets a ServiceAccount of the namespace "default" get /metrics.
-func allowReadingMetrics(t *testing.T, account string) {
-	t.Helper()
-	createIfMissing(t, &rbacv1.ClusterRole{
-		ObjectMeta: metav1.ObjectMeta{Name: account},
-		Rules:      []rbacv1.PolicyRule{{NonResourceURLs: []string{"/metrics"}, Verbs: []string{"get"}}},
-	})
-	createIfMissing(t, &rbacv1.ClusterRoleBinding{
-		ObjectMeta: metav1.ObjectMeta{Name: account},
-		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: account},
-		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: "default", Name: account}},
-	})
-}
-
-// createIfMissing creates obj, unless an earlier run under -count has left it on the server.
-func createIfMissing(t *testing.T, obj client.Object) {
-	t.Helper()
-	harness.Must(t, client.IgnoreAlreadyExists(live.Create(t.Context(), obj)))
 }

@@ -20,7 +20,7 @@ import (
 // The token itself must not be logged at any verbosity.
 func TestMetricsFilterLogsWhyATokenWasRejected(t *testing.T) {
 	const wrongAudience = "another-service"
-	token := createServiceAccountToken(t, uniqueName("scraper"), wrongAudience)
+	token := createServiceAccountToken(t, unique("scraper"), wrongAudience)
 
 	httpClient, err := rest.HTTPClientFor(config)
 	must(t, err)

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -28,12 +29,10 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// asReplica is the environment variable that makes this test binary run a replica, which a test can
-// kill.
+// asReplica is the environment variable that makes this test binary run a replica, which a test can kill.
 const asReplica = "WHERRY_TEST_REPLICA_OF"
 
-// The timing of all elections is about two thirds of the default, which is enough for a busy
-// machine.
+// The timing of all elections is about two thirds of the default, which is enough for a busy machine.
 const (
 	leaseDuration = 10 * time.Second
 	renewDeadline = 7 * time.Second
@@ -65,17 +64,13 @@ func run(m *testing.M) int {
 	})
 }
 
-// electionOptions returns the options of a replica that uses this lease.
-func electionOptions(lease string) manager.Options {
+// options returns the options of a replica that uses this lease.
+func options(lease string) manager.Options {
+	lasts, renews, retries := leaseDuration, renewDeadline, retryPeriod
 	return manager.Options{
-		Metrics:                       metricsserver.Options{BindAddress: "0"},
-		LeaderElection:                true,
-		LeaderElectionID:              lease,
-		LeaderElectionNamespace:       "default",
-		LeaderElectionReleaseOnCancel: true,
-		LeaseDuration:                 new(leaseDuration),
-		RenewDeadline:                 new(renewDeadline),
-		RetryPeriod:                   new(retryPeriod),
+		Metrics:        metricsserver.Options{BindAddress: "0"},
+		LeaderElection: true, LeaderElectionID: lease, LeaderElectionNamespace: "default", LeaderElectionReleaseOnCancel: true,
+		LeaseDuration: &lasts, RenewDeadline: &renews, RetryPeriod: &retries,
 	}
 }
 
@@ -83,39 +78,25 @@ func electionOptions(lease string) manager.Options {
 type replica struct {
 	manager.Manager
 	cancel context.CancelFunc
-	ended  chan error // receives the result of Start
+	ended  chan error
 }
 
-// startReplica creates a manager with the runnables, and starts it.
-func startReplica(
-	t *testing.T, config *rest.Config, o manager.Options, runnables ...manager.Runnable,
-) *replica {
+func start(t *testing.T, config *rest.Config, o manager.Options, runnables ...manager.Runnable) *replica {
 	t.Helper()
 	m, err := manager.New(config, o)
-	must(t, err)
-	for _, r := range runnables {
-		must(t, m.Add(r))
+	if err != nil {
+		t.Fatal(err)
 	}
-	return runInBackground(t, m)
-}
-
-// runInBackground runs a manager until it is stopped or the test ends.
-func runInBackground(t *testing.T, m manager.Manager) *replica {
+	for _, r := range runnables {
+		if err := m.Add(r); err != nil {
+			t.Fatal(err)
+		}
+	}
 	ctx, cancel := context.WithCancel(t.Context())
-	r := &replica{Manager: m, cancel: cancel, ended: make(chan error, 1)}
+	r := &replica{m, cancel, make(chan error, 1)}
 	go func() { r.ended <- m.Start(ctx) }()
 	t.Cleanup(cancel)
 	return r
-}
-
-// mustNotLead ends the test if r has been elected.
-func (r *replica) mustNotLead(t *testing.T) {
-	t.Helper()
-	select {
-	case <-r.Elected():
-		t.Fatal("there are two leaders")
-	default:
-	}
 }
 
 // stop stops the replica and returns Start's error.
@@ -138,18 +119,10 @@ func (r *replica) awaitElection(t *testing.T, limit time.Duration) time.Time {
 	return time.Time{}
 }
 
-var (
-	must       = harness.Must
-	eventually = harness.Within
-)
+var eventually = harness.Within
 
-// mergePatch formats a JSON merge patch.
-func mergePatch(format string, args ...any) client.Patch {
-	return client.RawPatch(client.Merge.Type(), fmt.Appendf(nil, format, args...))
-}
-
-// freeAddress returns a free loopback address. Its port is not in the range that operating systems
-// assign automatically, so it stays free.
+// freeAddress returns a free loopback address. Its port is not in the range that operating systems assign automatically, so it
+// stays free.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	var err error
@@ -165,23 +138,38 @@ func freeAddress(t *testing.T) string {
 	return ""
 }
 
-// uses is the number of names that uniqueName has returned.
+// uses is the number of names that unique has returned.
 var uses atomic.Int64
 
-// uniqueName returns a name that was not used before, not even by another run of the test.
-func uniqueName(name string) string { return fmt.Sprint(name, "-", uses.Add(1)) }
+// unique returns a name that was not used before, not even by another run of the test.
+func unique(name string) string { return fmt.Sprint(name, "-", uses.Add(1)) }
 
 // configMap returns a ConfigMap in the default namespace.
 func configMap(name string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
 }
 
-// freePort returns a free port on the loopback address.
-func freePort(t *testing.T) int {
-	t.Helper()
-	_, port, err := net.SplitHostPort(freeAddress(t))
-	must(t, err)
-	n, err := strconv.Atoi(port)
-	must(t, err)
-	return n
+// exclusive fails the test if two of its runnables run at the same time.
+type exclusive struct {
+	t  *testing.T
+	mu sync.Mutex
+	by string
+}
+
+func (a *exclusive) as(name string) manager.Runnable {
+	return manager.RunnableFunc(func(ctx context.Context) error {
+		a.set("", name)
+		<-ctx.Done()
+		a.set(name, "")
+		return nil
+	})
+}
+
+func (a *exclusive) set(from, to string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.by != from {
+		a.t.Errorf("%q is running, want %q before %q", a.by, from, to)
+	}
+	a.by = to
 }

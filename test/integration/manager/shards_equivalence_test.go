@@ -71,10 +71,10 @@ func TestShardsGiveTheSameResult(t *testing.T) {
 	for name, design := range designs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			plain := &operatorRun{T: t, operatorDesign: design, id: uniqueName(name)}
+			plain := &operatorRun{T: t, operatorDesign: design, id: unique(name)}
 			want := plain.run()
 
-			sharded := &operatorRun{T: t, operatorDesign: design, id: uniqueName(name), sharded: true}
+			sharded := &operatorRun{T: t, operatorDesign: design, id: unique(name), sharded: true}
 			expect.Equal(t, "children after each step", sharded.run(), want)
 		})
 	}
@@ -250,7 +250,7 @@ type countingReplica struct {
 // addReplica starts a replica of the operator. If that serves the webhook, it waits until the API
 // server calls it.
 func (t *operatorRun) addReplica(servesWebhook bool) *countingReplica {
-	w, o := &countingReplica{}, electionOptions(t.id)
+	w, o := &countingReplica{}, options(t.id)
 	o.Cache.DefaultLabelSelector = labels.SelectorFromSet(labels.Set{shardLabel: t.id})
 	if servesWebhook {
 		o.WebhookServer = t.installWebhook()

@@ -20,101 +20,101 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// listCounter is a transport that counts the lists of whole ConfigMaps. It ignores lists of
-// metadata, which a warm standby does send when it is elected.
-type listCounter struct {
+// lists counts the lists of a manager. A warm standby lists only metadata when it is elected.
+type lists struct {
 	next  http.RoundTripper
 	count *atomic.Int64
 }
 
-func (l *listCounter) RoundTrip(req *http.Request) (*http.Response, error) {
-	query := req.URL.Query()
-	getsConfigMaps := req.Method == http.MethodGet && strings.HasSuffix(req.URL.Path, "/configmaps")
+func (l *lists) RoundTrip(req *http.Request) (*http.Response, error) {
 	// A watch that starts with the existing objects is also a list.
-	isList := query.Get("watch") == "" || query.Get("sendInitialEvents") != ""
-	onlyMetadata := strings.Contains(req.Header.Get("Accept"), "PartialObjectMetadata")
-	if getsConfigMaps && isList && !onlyMetadata {
+	watch, streamed := req.URL.Query().Get("watch") != "", req.URL.Query().Get("sendInitialEvents") != ""
+	if req.Method == http.MethodGet && strings.HasSuffix(req.URL.Path, "/configmaps") && (!watch || streamed) &&
+		!strings.Contains(req.Header.Get("Accept"), "PartialObjectMetadata") {
 		l.count.Add(1)
 	}
 	return l.next.RoundTrip(req)
 }
 
-// reconcileRecorder records when each object was reconciled first.
-type reconcileRecorder struct {
+// reconciled records when each object was reconciled first.
+type reconciled struct {
 	mu sync.Mutex
 	at map[string]time.Time
 }
 
-func (r *reconcileRecorder) Reconcile(_ context.Context, req ctrl.Request) (ctrl.Result, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.at[req.Name].IsZero() {
-		r.at[req.Name] = time.Now()
+func (g *reconciled) Reconcile(_ context.Context, req ctrl.Request) (ctrl.Result, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.at[req.Name].IsZero() {
+		g.at[req.Name] = time.Now()
 	}
 	return ctrl.Result{}, nil
 }
 
-func (r *reconcileRecorder) count() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.at)
+func (g *reconciled) count() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.at)
 }
 
-// startWarmReplica starts a replica with a warm controller for the ConfigMaps of a namespace, and
-// counts its lists of them.
-func startWarmReplica(t *testing.T, counter *atomic.Int64) (*replica, *reconcileRecorder) {
+// standby starts a replica with a warm controller for the ConfigMaps of a namespace, and counts its lists of them.
+func standby(t *testing.T, counter *atomic.Int64) (*replica, *reconciled) {
 	t.Helper()
-	cfg := rest.CopyConfig(config)
-	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return &listCounter{next, counter} })
-	o := electionOptions("standby")
+	own := rest.CopyConfig(config)
+	own.Wrap(func(next http.RoundTripper) http.RoundTripper { return &lists{next, counter} })
+	o := options("standby")
 	o.Controller.EnableWarmup = ptr.To(true)
-	o.Cache.ByObject = map[client.Object]cache.ByObject{
-		&corev1.ConfigMap{}: {Namespaces: map[string]cache.Config{"default": {}}},
+	o.Cache.ByObject = map[client.Object]cache.ByObject{&corev1.ConfigMap{}: {Namespaces: map[string]cache.Config{"default": {}}}}
+	m, err := manager.New(own, o)
+	if err != nil {
+		t.Fatal(err)
 	}
-	m, err := manager.New(cfg, o)
-	must(t, err)
-
-	reconciler := &reconcileRecorder{at: map[string]time.Time{}}
-	must(t, ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Complete(reconciler))
-	return runInBackground(t, m), reconciler
+	g := &reconciled{at: map[string]time.Time{}}
+	if err := ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Complete(g); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	r := &replica{m, cancel, make(chan error, 1)}
+	go func() { r.ended <- m.Start(ctx) }()
+	t.Cleanup(cancel)
+	return r, g
 }
 
-// TestWarmStandby checks that a replica that waits for the lease has synced caches and a filled
-// queue, so that it can start at once when it is elected.
+// TestWarmStandby checks that a replica that waits for the lease has synced caches and a filled queue, so that it can start at once
+// when it is elected.
 func TestWarmStandby(t *testing.T) {
 	const objects = 200
 	for i := range objects {
-		must(t, client.IgnoreAlreadyExists(live.Create(t.Context(), configMap(fmt.Sprint("standby-", i)))))
-	}
-	var leaderLists, standbyLists atomic.Int64
-	leader, _ := startWarmReplica(t, &leaderLists)
-	leader.awaitElection(t, timeout)
-
-	// The standby fills its cache, but reconciles nothing.
-	standby, reconciled := startWarmReplica(t, &standbyLists)
-	eventually(t, timeout, "the standby's cache is filled", func() bool {
-		if standbyLists.Load() == 0 {
-			return false // a read would start the informer, which the warm-up must do
+		if err := client.IgnoreAlreadyExists(live.Create(t.Context(), configMap(fmt.Sprint("standby-", i)))); err != nil {
+			t.Fatal(err)
 		}
-		var cached corev1.ConfigMapList
-		err := standby.GetCache().List(t.Context(), &cached, client.InNamespace("default"))
-		return err == nil && len(cached.Items) >= objects
+	}
+	var ofLeader, ofNext atomic.Int64
+	leader, _ := standby(t, &ofLeader)
+	leader.awaitElection(t, timeout)
+	next, seen := standby(t, &ofNext)
+	eventually(t, timeout, "the standby's cache is filled", func() bool {
+		var all corev1.ConfigMapList
+		return ofNext.Load() > 0 && next.GetCache().List(t.Context(), &all, client.InNamespace("default")) == nil && len(all.Items) >= objects
 	})
-	time.Sleep(2 * retryPeriod) // gives a wrong reconcile time to happen
-	expect.Equal(t, "objects reconciled before the election", reconciled.count(), 0)
-
-	// Once elected, it reconciles everything without another list.
-	listsBefore := standbyLists.Load()
-	must(t, leader.stop())
-	elected := standby.awaitElection(t, timeout)
-	eventually(t, timeout, "everything is reconciled", func() bool { return reconciled.count() >= objects })
-	t.Logf("%d objects reconciled %s after the election",
-		reconciled.count(), time.Since(elected).Round(time.Millisecond))
-	expect.Equal(t, "lists during the takeover", standbyLists.Load()-listsBefore, 0)
-
-	must(t, standby.stop())
+	time.Sleep(2 * retryPeriod) // nothing to wait for
+	if n := seen.count(); n != 0 {
+		t.Errorf("the standby reconciled %d objects", n)
+	}
+	before := ofNext.Load()
+	if err := leader.stop(); err != nil {
+		t.Error(err)
+	}
+	elected := next.awaitElection(t, timeout)
+	eventually(t, timeout, "everything is reconciled", func() bool { return seen.count() >= objects })
+	t.Logf("%d objects reconciled %s after the election", seen.count(), time.Since(elected).Round(time.Millisecond))
+	if n := ofNext.Load() - before; n != 0 {
+		t.Errorf("taking over took %d lists", n)
+	}
+	if err := next.stop(); err != nil {
+		t.Error(err)
+	}
 }

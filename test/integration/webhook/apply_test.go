@@ -158,7 +158,7 @@ func (w wayToConvert) install(t *testing.T, kind schema.GroupKind) client.Client
 // second one lacks may be removed.
 func changeVersion(t *testing.T, c client.Client, from, to schema.GroupVersionKind) {
 	apply := func(kind schema.GroupVersionKind, labels map[string]string, spec fields) *unstructured.Unstructured {
-		obj := newWidget(kind.Version, from.Version+"-"+to.Version, spec)
+		obj := widget(kind.Version, from.Version+"-"+to.Version, spec)
 		obj.SetGroupVersionKind(kind)
 		obj.SetLabels(labels)
 		must(t, c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(obj),

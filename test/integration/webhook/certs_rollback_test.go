@@ -22,7 +22,7 @@ import (
 func TestCRDCanLoseItsConversionWebhook(t *testing.T) {
 	t.Parallel()
 	c := newClient(t)
-	crd := widgetCRD(webhookURL("/convert"), nil)
+	crd := widgetCRD(at("/convert"), nil)
 	crd.TypeMeta = metav1.TypeMeta{APIVersion: "apiextensions.k8s.io/v1", Kind: "CustomResourceDefinition"}
 	crd.Name, crd.Spec.Group = "widgets.rollback.example.com", "rollback.example.com"
 	stored := &unstructured.Unstructured{} // the server's last response

@@ -30,7 +30,7 @@ import (
 // Every request passes all three, over a new connection. The test starts the renewal by deleting
 // the Secret; the tests of package certs cover expiry.
 func TestReplicasRenewOneCertificate(t *testing.T) {
-	scheme, received := runtime.NewScheme(), &warningRecorder{}
+	scheme, received := runtime.NewScheme(), &warnings{}
 	groups := runtime.NewSchemeBuilder(corev1.AddToScheme, admissionv1.AddToScheme, apiextensionsv1.AddToScheme)
 	must(t, groups.AddToScheme(scheme))
 	withWarnings := *config
@@ -42,7 +42,7 @@ func TestReplicasRenewOneCertificate(t *testing.T) {
 	for ports.Len() < 3 {
 		ports.Insert(freePort(t))
 	}
-	hooks, crd := webhookPerPort(ports), widgetCRD(webhookURL("/convert"), nil)
+	hooks, crd := webhookPerPort(ports), widgetCRD(at("/convert"), nil)
 	crd.Name, crd.Spec.Group = "widgets.certs.example.com", "certs.example.com"
 	createForTest(t, c, hooks)
 	createForTest(t, c, crd)

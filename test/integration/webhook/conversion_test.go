@@ -5,9 +5,10 @@ package webhook_test
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"net/http/httptest"
-	"sync"
 	"testing"
 	"time"
 
@@ -24,8 +25,9 @@ import (
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
+	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
+	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/local"
 )
 
@@ -43,134 +45,150 @@ func (l *WidgetV2List) DeepCopyObject() runtime.Object {
 	return &c
 }
 
-// TestStartThatNeedsItsOwnConversion checks a manager that caches objects stored in another
-// version. Listing them needs the manager's own webhook, before any cache is synced, and also
-// without leadership. See issue 1685 of controller-runtime.
+// TestStartThatNeedsItsOwnConversion checks a manager that caches objects stored in another version. Listing them needs the
+// manager's own webhook, before any cache is synced, and also without leadership. See issue 1685 of controller-runtime.
 func TestStartThatNeedsItsOwnConversion(t *testing.T) {
-	live := newClient(t)
-	createWidgetInV1(t, live)
-
-	for _, isStandby := range []bool{false, true} {
-		t.Run(fmt.Sprintf("waits for leadership %v", isStandby), func(t *testing.T) {
-			options := managerOptions(port)
-			options.LeaderElection, options.LeaderElectionID = isStandby, "conversion"
-			if isStandby {
-				holdLease(t, live, options.LeaderElectionID)
+	stored := widget("v1", "stored-long-ago", map[string]any{"size": int64(3)})
+	live, err := client.New(config, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := live.Create(t.Context(), stored); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = live.Delete(context.WithoutCancel(t.Context()), stored) })
+	for _, waits := range []bool{false, true} {
+		t.Run(fmt.Sprintf("waits for leadership %v", waits), func(t *testing.T) {
+			scheme := newScheme()
+			scheme.AddKnownTypeWithName(schema.GroupVersionKind{Group: widgetKind.Group, Version: "v2", Kind: "WidgetList"}, &WidgetV2List{})
+			o := manager.Options{
+				Scheme:         scheme,
+				Metrics:        metricsserver.Options{BindAddress: "0"},
+				WebhookServer:  webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: port, TLSOpts: []func(*tls.Config){certificate.TLS}}),
+				LeaderElection: waits, LeaderElectionID: "conversion", LeaderElectionNamespace: "default",
 			}
-			m := newConvertingManager(t, options)
-			reconciled := addControllerForV2(t, m)
-
-			// A process that is not ready gets no conversion requests, so readiness must not wait
-			// for this kind.
-			err := manager.CacheSyncedCheck(m, &WidgetV2{})(httptest.NewRequest("GET", "/readyz", nil))
-			expect.ErrorIs(t, "readiness check before the cache has synced", err, nil)
-
-			runInBackground(t, m)
-
-			awaitWidgetCachedInV2(t, m)
-			if isStandby {
-				expect.Equal(t, "reconciled without leadership", closesWithin(reconciled, time.Second), false)
-			} else {
-				expect.Equal(t, "reconciled", closesWithin(reconciled, timeout), true)
+			if waits {
+				holdLease(t, live, o.LeaderElectionID)
 			}
+			m, err := manager.New(config, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			reconciled := make(chan string, 1)
+			err = errors.Join(
+				builder.WebhookManagedBy(m, &WidgetV1{}).WithConverter(widgetConverter()).Complete(),
+				ctrl.NewControllerManagedBy(m).For(&WidgetV2{}).WithOptions(controller.Options{SkipNameValidation: ptr.To(true), EnableWarmup: ptr.To(true)}).
+					Complete(reconcile.Func(func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+						select {
+						case reconciled <- req.Name:
+						default:
+						}
+						return reconcile.Result{}, nil
+					})),
+			)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := manager.CacheSyncedCheck(m, &WidgetV2{})(httptest.NewRequest("GET", "/readyz", nil)); err != nil {
+				t.Errorf("the process is not ready because of a kind that it converts: %v", err)
+			}
+			started(t, m, waits, reconciled)
 		})
 	}
 }
 
-// TestConversionsOfALocalProcess checks that the API server uses a process outside the cluster for
-// conversions before the caches of that process start, although the definition contains another
-// webhook. Afterwards the definition must be unchanged, whether or not the process was the leader.
+// TestConversionsOfALocalProcess checks that the API server uses a process outside the cluster for conversions before the caches of
+// that process start, although the definition contains another webhook. Afterwards the definition must be unchanged, whether or not
+// the process was the leader.
 func TestConversionsOfALocalProcess(t *testing.T) {
-	live := newClient(t)
-	createWidgetInV1(t, live)
+	live, err := client.New(config, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := widget("v1", "stored-long-ago", map[string]any{"size": int64(3)})
+	if err := live.Create(t.Context(), stored); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = live.Delete(context.WithoutCancel(t.Context()), stored) })
+	scheme := newScheme()
+	scheme.AddKnownTypeWithName(schema.GroupVersionKind{Group: widgetKind.Group, Version: "v2", Kind: "WidgetList"}, &WidgetV2List{})
 	for _, leads := range []bool{false, true} {
-		t.Run(fmt.Sprintf("leads %v", leads), func(t *testing.T) { convertLocally(t, live, leads) })
+		t.Run(fmt.Sprintf("leads %v", leads), func(t *testing.T) { convertLocally(t, live, scheme, leads) })
 	}
 }
 
-func convertLocally(t *testing.T, live client.Client, leaderElection bool) {
-	localPort := freePort(t) // nothing listens on the port that the CRD names
-	options := managerOptions(localPort)
-	options.LeaderElection, options.LeaderElectionID = leaderElection, "local-conversion"
-	options.LeaderElectionReleaseOnCancel = true
-	m := newConvertingManager(t, options)
-	must(t, m.Add(&local.Conversions{
-		Client:      m.GetClient(),
-		Server:      m.GetWebhookServer(),
-		Address:     fmt.Sprintf("127.0.0.1:%d", localPort),
-		CABundle:    certificate.CABundle,
-		Definitions: []string{"widgets.example.com"},
-	}))
-	_, err := m.GetCache().GetInformer(t.Context(), &WidgetV2{}, cache.BlockUntilSynced(false))
-	must(t, err)
-
-	stop := runInBackground(t, m)
-	awaitWidgetCachedInV2(t, m)
-	expect.Equal(t, "elected", closesWithin(m.Elected(), timeout), true)
-	stop()
-
-	crd := &unstructured.Unstructured{}
-	crd.SetAPIVersion("apiextensions.k8s.io/v1")
-	crd.SetKind("CustomResourceDefinition")
-	must(t, live.Get(t.Context(), client.ObjectKey{Name: "widgets.example.com"}, crd))
-	url, _, _ := unstructured.NestedString(crd.Object, "spec", "conversion", "webhook", "clientConfig", "url")
-	expect.Equal(t, "URL of the CRD after the stop", url, webhookURL("/convert"))
-	expect.Equal(t, "annotations of the CRD after the stop", crd.GetAnnotations(), nil)
+func convertLocally(t *testing.T, live client.Client, scheme *runtime.Scheme, leads bool) {
+	elsewhere := freePort(t)
+	m, err := manager.New(config, manager.Options{
+		Scheme:         scheme,
+		Metrics:        metricsserver.Options{BindAddress: "0"},
+		WebhookServer:  webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: elsewhere, TLSOpts: []func(*tls.Config){certificate.TLS}}),
+		LeaderElection: leads, LeaderElectionID: "local-conversion", LeaderElectionNamespace: "default", LeaderElectionReleaseOnCancel: true,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reconciled := make(chan string, 1) // nothing is reconciled here, but the runnables that need leadership are started
+	go func() {
+		<-m.Elected()
+		reconciled <- ""
+	}()
+	err = errors.Join(
+		builder.WebhookManagedBy(m, &WidgetV1{}).WithConverter(widgetConverter()).Complete(),
+		m.Add(&local.Conversions{
+			Client: m.GetClient(), Server: m.GetWebhookServer(), Address: fmt.Sprintf("127.0.0.1:%d", elsewhere), CABundle: certificate.CABundle,
+			Definitions: []string{"widgets.example.com"},
+		}),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := m.GetCache().GetInformer(t.Context(), &WidgetV2{}, cache.BlockUntilSynced(false)); err != nil {
+		t.Fatal(err)
+	}
+	started(t, m, false, reconciled)
+	definition := &unstructured.Unstructured{}
+	definition.SetGroupVersionKind(schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"})
+	if err := live.Get(t.Context(), client.ObjectKey{Name: "widgets.example.com"}, definition); err != nil {
+		t.Fatal(err)
+	}
+	if url, _, _ := unstructured.NestedString(definition.Object, "spec", "conversion", "webhook", "clientConfig", "url"); url != at("/convert") || len(definition.GetAnnotations()) > 0 {
+		t.Errorf("not restored: %s, %v", url, definition.GetAnnotations())
+	}
 }
 
-// newConvertingManager returns a manager that converts Widgets, and can cache them in v2.
-func newConvertingManager(t *testing.T, options manager.Options) manager.Manager {
-	listKind := schema.GroupVersionKind{Group: widgetKind.Group, Version: "v2", Kind: "WidgetList"}
-	options.Scheme.AddKnownTypeWithName(listKind, &WidgetV2List{})
-	options.LeaderElectionNamespace = "default"
-	m, err := manager.New(config, options)
-	must(t, err)
-	must(t, builder.WebhookManagedBy(m, &WidgetV1{}).WithConverter(widgetConverter()).Complete())
-	return m
-}
-
-// addControllerForV2 adds a controller that fills its cache even without leadership. Its first
-// reconcile closes the returned channel.
-func addControllerForV2(t *testing.T, m manager.Manager) <-chan struct{} {
-	reconciled := make(chan struct{})
-	report := sync.OnceFunc(func() { close(reconciled) })
-	must(t, ctrl.NewControllerManagedBy(m).
-		For(&WidgetV2{}).
-		WithOptions(controller.Options{SkipNameValidation: new(true), EnableWarmup: new(true)}).
-		Complete(reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) {
-			report()
-			return reconcile.Result{}, nil
-		})))
-	return reconciled
-}
-
-// createWidgetInV1 creates a Widget of size 3 in the storage version, which needs no conversion.
-func createWidgetInV1(t *testing.T, c client.Client) {
-	stored := newWidget("v1", "stored-long-ago", fields{"size": int64(3)})
-	must(t, c.Create(t.Context(), stored))
-	t.Cleanup(func() { _ = c.Delete(context.WithoutCancel(t.Context()), stored) })
-}
-
-// awaitWidgetCachedInV2 waits until the manager's cache has the Widget of createWidgetInV1.
-func awaitWidgetCachedInV2(t *testing.T, m manager.Manager) {
+// started runs m until its cache contains the widget in the wanted version, and until it was reconciled unless m waits for its
+// election.
+func started(t *testing.T, m manager.Manager, waits bool, reconciled <-chan string) {
 	t.Helper()
-	key := client.ObjectKey{Namespace: "default", Name: "stored-long-ago"}
-	eventually(t, "the cache has the Widget", func() error {
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- m.Start(ctx) }()
+	eventually(t, "the cache has the widget", func() error {
 		var w WidgetV2
-		err := m.GetCache().Get(t.Context(), key, &w)
+		err := m.GetCache().Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "stored-long-ago"}, &w)
 		if err == nil && w.Spec.Millis != 3000 {
-			return fmt.Errorf("it was converted to %+v, want 3000 millis", w.Spec)
+			err = fmt.Errorf("converted to %+v", w.Spec)
 		}
 		return err
 	})
-}
-
-func closesWithin(done <-chan struct{}, limit time.Duration) bool {
+	limit := timeout
+	if waits {
+		limit = time.Second // nothing to wait for
+	}
 	select {
-	case <-done:
-		return true
+	case <-reconciled:
+		if waits {
+			t.Error("reconciled without leadership")
+		}
 	case <-time.After(limit):
-		return false
+		if !waits {
+			t.Error("not reconciled")
+		}
+	}
+	cancel()
+	if err := <-ended; err != nil {
+		t.Error(err)
 	}
 }
 
@@ -179,11 +197,14 @@ func holdLease(t *testing.T, c client.Client, name string) {
 	t.Helper()
 	l := &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
-		Spec: coordinationv1.LeaseSpec{
-			HolderIdentity:       ptr.To("another"),
-			LeaseDurationSeconds: ptr.To[int32](3600),
-			RenewTime:            ptr.To(metav1.NowMicro()),
-		},
+		Spec:       coordinationv1.LeaseSpec{HolderIdentity: ptr.To("another"), LeaseDurationSeconds: ptr.To[int32](3600), RenewTime: ptr.To(metav1.NowMicro())},
 	}
-	createForTest(t, c, l)
+	if err := c.Create(t.Context(), l); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { // for the next run of the test
+		if err := c.Delete(context.WithoutCancel(t.Context()), l); err != nil {
+			t.Error(err)
+		}
+	})
 }

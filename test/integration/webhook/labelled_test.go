@@ -32,7 +32,7 @@ type labelledHooks struct {
 // server calls them.
 func serveLabelled(t *testing.T, hooks labelledHooks) client.Client {
 	t.Helper()
-	server := serveWidgetWebhooks(t)
+	server := serve(t)
 	register := func(name string, handler admission.Handler) admissionregistrationv1.ValidatingWebhook {
 		server.Register("/"+name, &admission.Webhook{Handler: handler})
 		return hooks.configurationOf(name)
@@ -69,7 +69,7 @@ func (h labelledHooks) configurationOf(name string) admissionregistrationv1.Vali
 	return admissionregistrationv1.ValidatingWebhook{
 		Name: name + ".example.com",
 		ClientConfig: admissionregistrationv1.WebhookClientConfig{
-			URL:      new(webhookURL("/" + name)),
+			URL:      new(at("/" + name)),
 			CABundle: certificate.CABundle,
 		},
 		ObjectSelector: &metav1.LabelSelector{MatchLabels: map[string]string{hookLabel: name}},
@@ -112,7 +112,7 @@ func activate(t *testing.T, c client.Client, configuration client.Object, probe 
 	configuration.SetName(probe)
 	createForTest(t, c, configuration)
 	eventually(t, "the API server calls the webhooks", func() error {
-		w := newWidget("v1", "probe", fields{})
+		w := widget("v1", "probe", fields{})
 		w.SetLabels(map[string]string{hookLabel: probe})
 		err := c.Create(t.Context(), w, client.DryRunAll)
 		if err == nil || !strings.Contains(err.Error(), "nothing is allowed") {

@@ -87,7 +87,7 @@ func deepWidget(hook string, levels int) *unstructured.Unstructured {
 	for range levels - 4 { // the review, its request, the object and its spec
 		value = []any{value}
 	}
-	deep := newWidget("v1", "deep", fields{"value": value})
+	deep := widget("v1", "deep", fields{"value": value})
 	deep.SetLabels(map[string]string{hookLabel: hook})
 	return deep
 }
@@ -107,12 +107,12 @@ func sendsTooDeepReviews(t *testing.T) bool {
 
 // TestLargeObjects checks that the limits let ordinary large objects and lists through.
 func TestLargeObjects(t *testing.T) {
-	defaulter := admission.WithDefaulter(newScheme(), widgetWebhook{})
+	defaulter := admission.WithDefaulter(newScheme(), validator{})
 	c := serveLabelled(t, labelledHooks{mutating: map[string]admission.Handler{"large": defaulter}})
 
 	// An object with many small values gets its default.
 	points := slices.Repeat([]any{fields{"x": int64(1)}}, 60_000)
-	w := newWidget("v1", "points", fields{"points": points})
+	w := widget("v1", "points", fields{"points": points})
 	w.SetLabels(map[string]string{hookLabel: "large"})
 	must(t, c.Create(t.Context(), w, client.DryRunAll))
 	if !reflect.DeepEqual(w.Object["spec"], fields{"points": points, "colour": "grey"}) {
@@ -123,7 +123,7 @@ func TestLargeObjects(t *testing.T) {
 	const count = 8
 	colour := strings.Repeat("x", 1<<20)
 	for i := range count {
-		w := newWidget("v1", fmt.Sprint("large-", i), fields{"colour": colour})
+		w := widget("v1", fmt.Sprint("large-", i), fields{"colour": colour})
 		w.SetLabels(map[string]string{"size": "large"})
 		createForTest(t, c, w)
 	}

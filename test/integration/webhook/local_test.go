@@ -39,7 +39,7 @@ func TestLocalWebhooksWarnAboutConversions(t *testing.T) {
 	}{
 		"no webhook": {crd: withoutWebhook, config: config, wantReason: "has no conversion webhook"},
 		"another webhook": {
-			crd:        widgetCRD(webhookURL("/convert"), certificate.CABundle),
+			crd:        widgetCRD(at("/convert"), certificate.CABundle),
 			config:     config,
 			wantReason: "another process",
 		},
@@ -51,7 +51,7 @@ func TestLocalWebhooksWarnAboutConversions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			installWidgets(t, test.crd)
-			t.Cleanup(func() { installWidgets(t, widgetCRD(webhookURL("/convert"), certificate.CABundle)) })
+			t.Cleanup(func() { installWidgets(t, widgetCRD(at("/convert"), certificate.CABundle)) })
 
 			warning := conversionWarning(t, test.config)
 

@@ -28,7 +28,7 @@ import (
 // fields is a spec or a status.
 type fields = map[string]any
 
-// greyFromRaw is a raw handler that sets the default colour, as widgetWebhook.Default does.
+// greyFromRaw is a raw handler that sets the default colour, as validator.Default does.
 func greyFromRaw(_ context.Context, req admission.Request) admission.Response {
 	if req.Operation == admissionv1.Delete {
 		return admission.PatchResponseFromRaw(req.Object.Raw, nil) // there is no object
@@ -53,8 +53,8 @@ func withDefaultColour(raw []byte) ([]byte, error) {
 	return json.Marshal(w)
 }
 
-// untypedWebhook adapts widgetWebhook to the deprecated interfaces, which take a runtime.Object.
-type untypedWebhook struct{ typed widgetWebhook }
+// untypedWebhook adapts validator to the deprecated interfaces, which take a runtime.Object.
+type untypedWebhook struct{ typed validator }
 
 func (u untypedWebhook) Default(ctx context.Context, obj runtime.Object) error {
 	return u.typed.Default(ctx, obj.(*WidgetV1))
@@ -78,22 +78,22 @@ func (u untypedWebhook) ValidateDelete(ctx context.Context, obj runtime.Object) 
 func TestPlainCases(t *testing.T) {
 	scheme := newScheme()
 	raw := admission.HandlerFunc(greyFromRaw)
-	defaulter := admission.WithDefaulter(scheme, widgetWebhook{})
-	validator := admission.WithValidator(scheme, widgetWebhook{})
+	defaulter := admission.WithDefaulter(scheme, validator{})
+	typedValidator := admission.WithValidator(scheme, validator{})
 	mutating := map[string]admission.Handler{
 		"raw":       raw,
 		"defaulter": defaulter,
-		"strict-defaulter": admission.WithDefaulter(scheme, widgetWebhook{},
+		"strict-defaulter": admission.WithDefaulter(scheme, validator{},
 			admission.DefaulterRemoveUnknownOrOmitableFields),
 		//nolint:staticcheck // still supported
 		"deprecated-defaulter": admission.WithCustomDefaulter(scheme, &WidgetV1{}, untypedWebhook{}),
 		"multi-mutating":       admission.MultiMutatingHandler(raw, defaulter, raw),
 	}
 	validating := map[string]admission.Handler{
-		"validator": validator,
+		"validator": typedValidator,
 		//nolint:staticcheck // still supported
 		"deprecated-validator": admission.WithCustomValidator(scheme, &WidgetV1{}, untypedWebhook{}),
-		"multi-validating":     admission.MultiValidatingHandler(validator, validator),
+		"multi-validating":     admission.MultiValidatingHandler(typedValidator, typedValidator),
 	}
 	c := serveLabelled(t, labelledHooks{mutating: mutating, validating: validating})
 
@@ -148,7 +148,7 @@ type webhookCase struct {
 }
 
 func (wc webhookCase) widget(name string, spec fields) *unstructured.Unstructured {
-	w := newWidget(wc.version, name, maps.Clone(spec))
+	w := widget(wc.version, name, maps.Clone(spec))
 	if spec == nil {
 		delete(w.Object, "spec")
 	}
@@ -172,12 +172,12 @@ func (wc webhookCase) defaulted(name string, spec fields) *unstructured.Unstruct
 // the webhook, and got must then equal want, except for the metadata that the server sets.
 func (wc webhookCase) checkWrite(what string, got, want *unstructured.Unstructured, do func() error) {
 	wc.Helper()
-	before := requestCount(wc.T, wc.path)
+	before := requests(wc.T, wc.path)
 	if err := do(); err != nil {
 		wc.Fatalf("%s: %v", what, err)
 	}
 	eventually(wc.T, what+" calls the webhook", func() error { // a request is counted after its response
-		if requestCount(wc.T, wc.path) == before {
+		if requests(wc.T, wc.path) == before {
 			return errors.New("it was not called")
 		}
 		return nil
@@ -258,7 +258,7 @@ func (wc webhookCase) checkLifeCycle() {
 	}
 }
 
-// checkDenials checks that widgetWebhook can deny each verb.
+// checkDenials checks that validator can deny each verb.
 func (wc webhookCase) checkDenials() {
 	ctx, c := wc.Context(), wc.client
 	expectDenied := func(err error, text string) {

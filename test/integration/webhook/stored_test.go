@@ -141,13 +141,13 @@ func newRetypeFixture(t *testing.T) *retypeFixture {
 			"type":          "Mutating",
 			"configuration": "widgets-defaulting",
 			"webhook":       "mwidget-v1.kb.io",
-			"url":           webhookURL("/default"),
+			"url":           at("/default"),
 		},
 		{
 			"type":          "Validating",
 			"configuration": "widgets-validation",
 			"webhook":       "vwidget-v1.kb.io",
-			"url":           webhookURL("/validate"),
+			"url":           at("/validate"),
 		},
 	} {
 		variables["group"] = group
@@ -169,7 +169,7 @@ func (f *retypeFixture) apply(manifest string, variables map[string]string) clie
 
 // widget returns a Widget with a finalizer, whose size is still a string.
 func (f *retypeFixture) widget(name string) *unstructured.Unstructured {
-	obj := newWidget("v1", name, map[string]any{"size": "3"})
+	obj := widget("v1", name, map[string]any{"size": "3"})
 	obj.SetGroupVersionKind(f.kind)
 	obj.SetFinalizers([]string{"example.com/cleanup"})
 	return obj

@@ -8,15 +8,11 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
-
-// Widget is the custom resource of these tests. It has two versions, so that it needs a conversion
-// webhook.
 
 var widgetKind = schema.GroupKind{Group: "example.com", Kind: "Widget"}
 
@@ -35,7 +31,7 @@ type WidgetV1 struct {
 	Status widgetStatus `json:"status,omitzero"`
 }
 
-// WidgetV2 has the size in thousandths, so that a missing conversion shows.
+// WidgetV2 uses another unit.
 type WidgetV2 struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -70,48 +66,37 @@ func newScheme() *runtime.Scheme {
 	return s
 }
 
-// widgetConverter converts between spec.size of v1 and spec.millis of v2.
 func widgetConverter() func(*runtime.Scheme) (conversion.Converter, error) {
-	toV2 := func(_ context.Context, v1 *WidgetV1, v2 *WidgetV2) error {
-		v2.ObjectMeta, v2.Status = v1.ObjectMeta, v1.Status
-		v2.Spec.Colour = v1.Spec.Colour
-		v2.Spec.Millis = v1.Spec.Size * 1000
-		return nil
-	}
-	toV1 := func(_ context.Context, v2 *WidgetV2, v1 *WidgetV1) error {
-		v1.ObjectMeta, v1.Status = v2.ObjectMeta, v2.Status
-		v1.Spec.Colour = v2.Spec.Colour
-		v1.Spec.Size = v2.Spec.Millis / 1000
-		return nil
-	}
-	spoke := conversion.NewSpokeConverter(&WidgetV2{}, toV2, toV1)
-	return conversion.NewHubSpokeConverter(&WidgetV1{}, spoke)
+	return conversion.NewHubSpokeConverter(&WidgetV1{}, conversion.NewSpokeConverter(&WidgetV2{},
+		func(_ context.Context, hub *WidgetV1, spoke *WidgetV2) error {
+			spoke.ObjectMeta, spoke.Spec.Millis, spoke.Spec.Colour = hub.ObjectMeta, hub.Spec.Size*1000, hub.Spec.Colour
+			spoke.Status = hub.Status
+			return nil
+		},
+		func(_ context.Context, spoke *WidgetV2, hub *WidgetV1) error {
+			hub.ObjectMeta, hub.Spec.Size, hub.Spec.Colour = spoke.ObjectMeta, spoke.Spec.Millis/1000, spoke.Spec.Colour
+			hub.Status = spoke.Status
+			return nil
+		}))
 }
 
 // widgetCRD returns a definition with both versions, which are converted at url.
 func widgetCRD(url string, caBundle []byte) *apiextensionsv1.CustomResourceDefinition {
-	anyObject := apiextensionsv1.JSONSchemaProps{Type: "object", XPreserveUnknownFields: new(true)}
-	openSchema := &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{
+	keep := true
+	open := &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{
 		Type:       "object",
-		Properties: map[string]apiextensionsv1.JSONSchemaProps{"spec": anyObject, "status": anyObject},
+		Properties: map[string]apiextensionsv1.JSONSchemaProps{"spec": {Type: "object", XPreserveUnknownFields: &keep}, "status": {Type: "object", XPreserveUnknownFields: &keep}},
 	}}
-	status := &apiextensionsv1.CustomResourceSubresources{
-		Status: &apiextensionsv1.CustomResourceSubresourceStatus{},
-	}
+	status := &apiextensionsv1.CustomResourceSubresources{Status: &apiextensionsv1.CustomResourceSubresourceStatus{}}
 	return &apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: "widgets.example.com"},
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
 			Group: widgetKind.Group,
 			Scope: apiextensionsv1.NamespaceScoped,
-			Names: apiextensionsv1.CustomResourceDefinitionNames{
-				Plural:   "widgets",
-				Singular: "widget",
-				Kind:     widgetKind.Kind,
-				ListKind: "WidgetList",
-			},
+			Names: apiextensionsv1.CustomResourceDefinitionNames{Plural: "widgets", Singular: "widget", Kind: widgetKind.Kind, ListKind: "WidgetList"},
 			Versions: []apiextensionsv1.CustomResourceDefinitionVersion{
-				{Name: "v1", Served: true, Storage: true, Schema: openSchema, Subresources: status},
-				{Name: "v2", Served: true, Schema: openSchema, Subresources: status},
+				{Name: "v1", Served: true, Storage: true, Schema: open, Subresources: status},
+				{Name: "v2", Served: true, Schema: open, Subresources: status},
 			},
 			Conversion: &apiextensionsv1.CustomResourceConversion{
 				Strategy: apiextensionsv1.WebhookConverter,
@@ -122,13 +107,4 @@ func widgetCRD(url string, caBundle []byte) *apiextensionsv1.CustomResourceDefin
 			},
 		},
 	}
-}
-
-// newWidget returns an unstructured Widget in the default namespace.
-func newWidget(version, name string, spec map[string]any) *unstructured.Unstructured {
-	u := &unstructured.Unstructured{Object: map[string]any{"spec": spec}}
-	u.SetGroupVersionKind(widgetKind.WithVersion(version))
-	u.SetNamespace("default")
-	u.SetName(name)
-	return u
 }
