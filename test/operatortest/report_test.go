@@ -79,3 +79,32 @@ func TestEachLineIsPrintedOnceWithoutMain(t *testing.T) {
 		}
 	}
 }
+
+// go test hides the log of a passing test, and a failing make test prints no warnings at its end.
+// So a failing test must repeat a warning about a typo, which may be the cause of its failure.
+func TestFailingTestRepeatsAWarningAboutATypo(t *testing.T) {
+	t.Setenv("WHERRY_WARNINGS", "")
+	t.Cleanup(func() { found.typos = nil })
+	const warning = "warning: a typo\n"
+
+	// The cases simulate consecutive tests of one package, so their order matters.
+	tests := []struct {
+		name  string
+		fails bool
+		want  []string
+	}{
+		{name: "first test", want: []string{warning}},
+		{name: "later test that passes"},
+		{name: "later test that fails", fails: true, want: []string{warning}},
+	}
+	for _, test := range tests {
+		recorder := &recordingTB{}
+		t.Run(test.name, func(t *testing.T) {
+			recorder.TB = t
+			(&report{t: recorder}).warnOfTypos(warning)
+			recorder.failed = test.fails
+		})
+
+		expect.Equal(t, test.name, recorder.messages, test.want)
+	}
+}
