@@ -1,0 +1,65 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package spelling
+
+import (
+	_ "embed"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// knownFile has the scaffold's version of controller-gen, and then a line for each of its markers,
+// with the name and the places. TestKnownMarkers in test/release compares it with that program.
+//
+//go:embed known.txt
+var knownFile string
+
+var (
+	version, placesOf = parseKnown()
+	known             = slices.Sorted(maps.Keys(placesOf))
+)
+
+func parseKnown() (version string, places map[string][]string) {
+	version, markers, _ := strings.Cut(knownFile, "\n")
+
+	places = map[string][]string{}
+	for line := range strings.Lines(markers) {
+		words := strings.Fields(line)
+		places[words[0]] = words[1:]
+	}
+	return strings.TrimSpace(version), places
+}
+
+// A Marker is a correctly spelt marker of controller-gen.
+type Marker struct {
+	Name   string   // without the plus
+	Value  string   // the value or the arguments, as they were written
+	Places []string // where it works: "field", "type", "kind" or "package"
+}
+
+// ParseMarker returns the marker in a comment, and whether there is one.
+func ParseMarker(comment string) (Marker, bool) {
+	text, hasPlus := strings.CutPrefix(strings.TrimSpace(strings.TrimPrefix(comment, "//")), "+")
+	if !hasPlus {
+		return Marker{}, false
+	}
+
+	for _, name := range readingsOf(text) {
+		if places, ok := placesOf[name]; ok {
+			return Marker{Name: name, Value: strings.TrimLeft(text[len(name):], ":= "), Places: places}, true
+		}
+	}
+	return Marker{}, false
+}
+
+// readingsOf returns the names that a marker may have. As in controller-gen, a:b:c=1 is either the
+// marker a:b:c, or a:b with the argument c.
+func readingsOf(marker string) []string {
+	name, _, hasValue := strings.Cut(marker, "=")
+	if i := strings.LastIndex(name, ":"); hasValue && i >= 0 {
+		return []string{name, name[:i]}
+	}
+	return []string{name}
+}
