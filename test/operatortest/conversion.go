@@ -27,6 +27,12 @@ import (
 // The object is a copy of sample in which every field of the CRD has been filled in. If the
 // conversion needs particular values, such as a string that it parses, set them in sample.
 //
+// It also fails if false or 0 comes back changed, as happens when Go omits the value and the API
+// server fills in a default. It tries each Boolean whose default is true, and each number that has
+// a default and a minimum of 0. It skips a value that the conversion rejects or that either
+// version's schema forbids. CEL rules are not evaluated: a rule that reads only this field is
+// assumed to forbid the value, unless it uses oldSelf.
+//
 // except lists the paths of fields that may be lost, such as "spec.old". A path omits list indexes
 // and map keys, as in "spec.ports.name".
 func (o *Operator) CheckConversion(t testing.TB, sample client.Object, except ...string) {
@@ -68,7 +74,7 @@ func (o *Operator) checkConversion(ctx context.Context, sample client.Object, ex
 	var errs []error
 	for _, other := range versions {
 		if other.Name != sampleVersion.Name && (sampleVersion.Storage || other.Storage) {
-			errs = append(errs, o.checkRoundTrip(ctx, sent, other.Name))
+			errs = append(errs, o.checkRoundTrip(ctx, sent, other.Name), o.checkZeros(ctx, sent, sampleVersion, other))
 		}
 	}
 	return errors.Join(errs...)
@@ -90,6 +96,26 @@ func (o *Operator) checkRoundTrip(ctx context.Context, sent *unstructured.Unstru
 		return fmt.Errorf("a %s loses data when converted from %s to %s and back:\n\t%s\n"+
 			"%s If you drop a field on purpose, pass its path to CheckConversion",
 			gvk.Kind, gvk.Version, otherVersion, strings.Join(lost, "\n\t"), advice)
+	}
+	return nil
+}
+
+// checkZeros returns an error if a false or a 0 in sent would not survive the conversion from its
+// own version to the other one and back.
+func (o *Operator) checkZeros(
+	ctx context.Context, sent *unstructured.Unstructured, own, other apiextensionsv1.CustomResourceDefinitionVersion,
+) error {
+	changed, err := roundtrip.ChangedZeros(ctx, o.running.Convert, sent, own, other)
+	if err != nil {
+		return fmt.Errorf("cannot convert a %s %s with a field set to false or 0: %w", sent.GetKind(), own.Name, err)
+	}
+
+	if len(changed) > 0 {
+		return fmt.Errorf("a %s does not keep false or 0 when converted from %s to %s and back:\n\t%s\n"+
+			"With omitempty or omitzero, Go omits such a value, and the API server then fills in the default. "+
+			"Make the field a pointer in every version, and check that the conversion copies it. "+
+			"If the change is intended, pass the field's path to CheckConversion",
+			sent.GetKind(), own.Name, other.Name, strings.Join(changed, "\n\t"))
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/roundtrip"
 )
 
 // Versions returns the versions that the manifests define for a kind.
@@ -58,7 +60,8 @@ func (r *Rehearsal) crdSpec(kind schema.GroupKind) apiextensionsv1.CustomResourc
 }
 
 // Convert converts object to another version by calling the operator's conversion webhook directly.
-// This bypasses the API server, so nothing is validated.
+// This bypasses the API server, so nothing is validated. If the webhook answers with a failure, the
+// error wraps a [roundtrip.Rejection].
 func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind().GroupKind()
 	hook := ptr.Deref(r.crdSpec(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
@@ -85,7 +88,7 @@ func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructur
 
 	response := ptr.Deref(review.Response, apiextensionsv1.ConversionResponse{})
 	if len(response.ConvertedObjects) != 1 {
-		return nil, fmt.Errorf("convert to %s: %s", version, response.Result.Message)
+		return nil, fmt.Errorf("convert to %s: %w", version, roundtrip.Rejection(response.Result.Message))
 	}
 	converted := &unstructured.Unstructured{}
 	return converted, converted.UnmarshalJSON(response.ConvertedObjects[0].Raw)

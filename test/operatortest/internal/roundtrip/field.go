@@ -1,0 +1,112 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package roundtrip
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/util/json"
+)
+
+// A field is one property of a JSON object. The object may have no value for it.
+type field struct {
+	object      map[string]any
+	objectRules apiextensionsv1.ValidationRules
+	name        string
+	path        string // without list indexes and map keys
+	schema      apiextensionsv1.JSONSchemaProps
+}
+
+// eachField calls visit for each property of each object in value, which is at path. It descends
+// into a property after the call, so it also enters a value that visit has set.
+func eachField(value any, schema *apiextensionsv1.JSONSchemaProps, path string, visit func(field)) {
+	switch value := value.(type) {
+	case []any:
+		if schema.Items != nil && schema.Items.Schema != nil {
+			for _, item := range value {
+				eachField(item, schema.Items.Schema, path, visit)
+			}
+		}
+
+	case map[string]any:
+		for name, property := range schema.Properties {
+			fieldPath := strings.TrimPrefix(path+"."+name, ".")
+			visit(field{object: value, objectRules: schema.XValidations, name: name, path: fieldPath, schema: property})
+			eachField(value[name], &property, fieldPath, visit)
+		}
+		if entries := schema.AdditionalProperties; entries != nil && entries.Schema != nil {
+			for _, key := range slices.Sorted(maps.Keys(value)) {
+				eachField(value[key], entries.Schema, path, visit)
+			}
+		}
+	}
+}
+
+// setDefault fills in the field's default as the API server does. The server's own package for this
+// would add CEL to the dependencies of every project.
+func (f field) setDefault() {
+	value, present := f.object[f.name]
+	keepsNull := present && f.schema.Nullable
+	if f.schema.Default != nil && value == nil && !keepsNull {
+		f.object[f.name] = decode(*f.schema.Default)
+	}
+}
+
+// zero returns false for a Boolean, 0 for a number, and nil for any other field.
+func (f field) zero() any {
+	switch f.schema.Type {
+	case "boolean":
+		return false
+	case "integer", "number":
+		return int64(0)
+	}
+	return nil
+}
+
+// defaultCanReplaceZero reports whether false or 0 means something else than the field's default.
+// A number needs a minimum of 0, because 0 has no meaning for most others, such as ports.
+func (f field) defaultCanReplaceZero() bool {
+	if f.zero() == nil || f.schema.Default == nil || isZero(decode(*f.schema.Default)) {
+		return false
+	}
+	return f.schema.Type == "boolean" || f.schema.Minimum != nil && *f.schema.Minimum == 0
+}
+
+// mayForbidZero reports whether the schema forbids false or 0, or has a rule that might.
+func (f field) mayForbidZero() bool {
+	s := f.schema
+	switch {
+	case s.Minimum != nil && (*s.Minimum > 0 || *s.Minimum == 0 && s.ExclusiveMinimum):
+		return true
+	case len(s.Enum) > 0 && !slices.ContainsFunc(s.Enum, func(item apiextensionsv1.JSON) bool { return isZero(decode(item)) }):
+		return true
+	case s.Not != nil, len(s.AllOf)+len(s.AnyOf)+len(s.OneOf) > 0:
+		return true
+	}
+	return slices.ContainsFunc(s.XValidations, appliesToCreate) || slices.ContainsFunc(f.objectRules, f.isRestrictedBy)
+}
+
+var selectedField = regexp.MustCompile(`\bself\.\w+`)
+
+// isRestrictedBy reports whether a CEL rule of the enclosing object is about this field alone. A
+// rule that relates several fields usually allows false or 0 in some objects.
+func (f field) isRestrictedBy(rule apiextensionsv1.ValidationRule) bool {
+	selected := slices.Compact(selectedField.FindAllString(rule.Rule, -1))
+	return appliesToCreate(rule) && slices.Equal(selected, []string{"self." + f.name})
+}
+
+func appliesToCreate(rule apiextensionsv1.ValidationRule) bool {
+	return !strings.Contains(rule.Rule, "oldSelf")
+}
+
+func isZero(value any) bool { return value == false || value == int64(0) || value == 0.0 }
+
+func decode(text apiextensionsv1.JSON) (value any) {
+	_ = json.Unmarshal(text.Raw, &value) // Raw was read from JSON, and is empty for null
+	return value
+}

@@ -1,0 +1,169 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package roundtrip
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"maps"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+const (
+	purge   = "purge: {type: boolean, default: true}"
+	retries = "retries: {type: integer, default: 3, minimum: 0}"
+)
+
+// A zeroCase is a kind with the versions "own" and "other", and their conversion.
+type zeroCase struct {
+	name        string
+	fields      string // the properties of the schema, as YAML
+	otherFields string // by default the same
+	except      []string
+	convert     func(object map[string]any, version string) error // by default omitZeros
+	want        string
+}
+
+func (c zeroCase) changedZeros(t *testing.T) ([]string, error) {
+	own := versionWith(t, "own", c.fields)
+	other := versionWith(t, "other", cmp.Or(c.otherFields, c.fields))
+	filled := &unstructured.Unstructured{Object: map[string]any{}}
+	Fill(filled.Object, own.Schema.OpenAPIV3Schema, c.except)
+
+	convert := func(_ context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
+		object = object.DeepCopy()
+		if c.convert != nil {
+			return object, c.convert(object.Object, version)
+		}
+		omitZeros(object.Object)
+		return object, nil
+	}
+	return ChangedZeros(t.Context(), convert, filled, own, other)
+}
+
+func versionWith(t *testing.T, name, fields string) Version {
+	t.Helper()
+	version := Version{Name: name}
+	harness.Must(t, yaml.Unmarshal([]byte("schema: {openAPIV3Schema: {properties: {"+fields+"}}}"), &version))
+	return version
+}
+
+// omitZeros does what omitempty does to fields that are not pointers.
+func omitZeros(value any) {
+	switch value := value.(type) {
+	case []any:
+		for _, item := range value {
+			omitZeros(item)
+		}
+	case map[string]any:
+		maps.DeleteFunc(value, func(_ string, field any) bool { return isZero(field) })
+		for _, field := range value {
+			omitZeros(field)
+		}
+	}
+}
+
+func specWithRule(rule string) string {
+	return "spec: {type: object, properties: {" + retries + "}, x-kubernetes-validations: [{rule: " + rule + "}]}"
+}
+
+func TestZeroThatBecomesTheDefaultIsFound(t *testing.T) {
+	const purgeChanged = "purge changed from false to true"
+	tests := []zeroCase{
+		{name: "Boolean", fields: purge, want: purgeChanged},
+		{name: "integer", fields: retries, want: "retries changed from 0 to 3"},
+		{name: "float", fields: "ratio: {type: number, default: 0.5, minimum: 0}", want: "ratio changed from 0 to 0.5"},
+		{name: "enum with 0", fields: "a: {type: integer, default: 1, minimum: 0, enum: [0, 1]}", want: "a changed from 0 to 1"},
+		{name: "immutable", fields: specWithRule("self.retries == oldSelf.retries"), want: "spec.retries changed from 0 to 3"},
+		{name: "rule about two fields", fields: specWithRule("self.retries <= self.limit"), want: "spec.retries changed from 0 to 3"},
+		{name: "default only in the other version", fields: "purge: {type: boolean}", otherFields: purge, want: purgeChanged},
+		{
+			name:   "in a list",
+			fields: "list: {type: array, items: {type: object, properties: {" + purge + "}}}",
+			want:   "list." + purgeChanged,
+		},
+		{
+			name:   "in a map",
+			fields: "map: {type: object, additionalProperties: {type: object, properties: {" + purge + "}}}",
+			want:   "map." + purgeChanged,
+		},
+		{
+			name:   "pointer in one version only",
+			fields: purge,
+			convert: func(object map[string]any, version string) error {
+				if version == "other" {
+					omitZeros(object)
+				} else {
+					object["purge"] = object["purge"] == true // as in Purge = &old.Purge
+				}
+				return nil
+			},
+			want: purgeChanged,
+		},
+		{
+			name:   "beside a zero that is rejected",
+			fields: purge + "," + retries,
+			convert: func(object map[string]any, _ string) error {
+				if isZero(object["retries"]) {
+					return Rejection("retries must be positive")
+				}
+				omitZeros(object)
+				return nil
+			},
+			want: purgeChanged,
+		},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			got, err := test.changedZeros(t)
+
+			harness.Must(t, err)
+			expect.Equal(t, "changes", strings.Join(got, "\n"), test.want)
+		})
+	}
+}
+
+// A zero is reported only if users can write it, and it comes back with another meaning.
+func TestOtherZerosAreNotReported(t *testing.T) {
+	tests := []zeroCase{
+		{name: "pointers", fields: purge + "," + retries, convert: func(map[string]any, string) error { return nil }},
+		{name: "in except", fields: purge, except: []string{"purge"}},
+		{name: "parent in except", fields: "spec: {type: object, properties: {" + purge + "}}", except: []string{"spec"}},
+		{name: "no default", fields: "a: {type: boolean}"},
+		{name: "default is false", fields: "a: {type: boolean, default: false}"},
+		{name: "no minimum", fields: "a: {type: integer, default: 80}"},
+		{name: "negative minimum", fields: "a: {type: integer, default: 1, minimum: -1}"},
+		{name: "exclusive minimum", fields: "a: {type: integer, default: 1, minimum: 0, exclusiveMinimum: true}"},
+		{name: "higher minimum in the other version", fields: retries, otherFields: "retries: {type: integer, minimum: 1}"},
+		{name: "second minimum", fields: "a: {type: integer, default: 1, minimum: 0, allOf: [{minimum: 1}]}"},
+		{name: "enum without false", fields: "a: {type: boolean, default: true, enum: [true]}"},
+		{name: "rule on the field", fields: "a: {type: boolean, default: true, x-kubernetes-validations: [{rule: self}]}"},
+		{name: "rule on the parent", fields: specWithRule("self.retries > 0")},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			got, err := test.changedZeros(t)
+
+			harness.Must(t, err)
+			expect.Equal(t, "changes", got, nil)
+		})
+	}
+}
+
+// A webhook that does not answer has not rejected the value, so the check must not pass.
+func TestFailedRequestIsNoRejection(t *testing.T) {
+	test := zeroCase{fields: purge, convert: func(map[string]any, string) error { return io.EOF }}
+
+	_, err := test.changedZeros(t)
+
+	expect.ErrorIs(t, "error", err, io.EOF)
+}
