@@ -5,10 +5,10 @@
 // that it ships.
 //
 // [Start] applies the output of make render to the embedded cluster, builds ./cmd, and runs it as a
-// local process. The process gets the arguments, environment variables and service account of the
-// container named "manager" in a Deployment or, failing that, a DaemonSet. Unlike in a pod, it
-// listens on local addresses, serves its metrics without authorization, and has no volumes mounted.
-// The API server reaches its webhooks through their Service, and verifies their certificate.
+// local process. The process gets the args, env and service account of the container named
+// "manager" in a Deployment or, failing that, a DaemonSet. Unlike in a pod, it listens on local
+// addresses, serves its metrics without authorization, and has no volumes mounted. The API server
+// reaches its webhooks through their Service, and verifies their certificate.
 //
 // A single run lists all RBAC markers and scheme registrations that the operator lacks, ready to
 // paste. See [Main].
@@ -28,6 +28,12 @@
 //		}
 //		operator.WaitForCondition(t, site, "Ready")
 //	}
+//
+// # Environment variables
+//
+// The operator inherits the test's environment. The container's env overrides that, and
+// [Options.Env] overrides both. Secrets and ConfigMaps are not read, so envFrom is ignored, and so
+// is a valueFrom that refers to one. Set such variables in Options.Env or in the environment.
 //
 // # Prerequisites
 //

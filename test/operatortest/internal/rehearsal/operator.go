@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -78,31 +77,16 @@ var leaderElect = regexp.MustCompile(`^--?leader-elect(=|$)`)
 // commandLine returns the arguments and environment variables of the operator's container, adapted
 // for a local process.
 func (r *Rehearsal) commandLine() (args, env []string) {
-	m := r.manifests
+	env, values := r.environment(r.options.Log)
 
-	// Expand references as the kubelet does: $(NAME) stands for an earlier variable, and $$ for $.
-	replacements := []string{"$$", "$"}
-	for _, v := range m.container.Env {
-		value := strings.NewReplacer(replacements...).Replace(v.Value)
-		if v.ValueFrom != nil {
-			value = m.valueOf(v.ValueFrom)
-			if value == "" {
-				_, _ = fmt.Fprintf(r.options.Log, "Ignoring the valueFrom of %s, and using the value from your environment.\n", v.Name)
-				value = os.Getenv(v.Name)
-			}
-		}
-		env = append(env, v.Name+"="+value)
-		replacements = append(replacements, "$("+v.Name+")", value)
-	}
-
-	for _, arg := range m.container.Args {
+	for _, arg := range r.manifests.container.Args {
 		switch {
 		case strings.HasPrefix(arg, "--shutdown-delay="):
 			// Omit the delay, which only gives a Service time to stop routing to the pod.
 		case r.options.WithoutLeaderElection && leaderElect.MatchString(arg):
 			// Omit the flag.
 		default:
-			args = append(args, strings.NewReplacer(replacements...).Replace(arg))
+			args = append(args, values.expand(arg))
 		}
 	}
 	return args, env

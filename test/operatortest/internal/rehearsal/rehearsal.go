@@ -25,7 +25,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
@@ -40,6 +39,7 @@ type Options struct {
 	Dir     string    // the project's root directory
 	DataDir string    // where the cluster stores its data; if empty, the data is kept in memory
 	Args    []string  // additional arguments for the operator
+	Env     []string  // variables for the operator as NAME=value, which override the manifests
 	Log     io.Writer // receives the output of both processes; must be safe for concurrent use
 
 	// StartedBy is the command that the user typed, such as "make run". The API server adapts the
@@ -52,6 +52,9 @@ type Options struct {
 	FailOnPanic bool
 	// Coverage enables code coverage in the operator, unless it is the zero value.
 	Coverage Coverage
+	// OnReplacedVariable, if set, is called before the operator starts, with a warning for each
+	// variable of this process that the manifests replace. The caller adds how to override it.
+	OnReplacedVariable func(warning string)
 }
 
 // Rehearsal is a running cluster with its operator.
@@ -61,6 +64,7 @@ type Rehearsal struct {
 
 	options          Options
 	manifests        *manifests
+	overrides        variables     // from options.Env
 	admin            client.Client // uses Config
 	tempDir          string        // holds generated files, such as kubeconfigs; removed by Stop
 	ports            struct{ webhooks, probes, metrics string }
@@ -90,6 +94,11 @@ func Start(ctx context.Context, o Options) (*Rehearsal, error) {
 }
 
 func start(ctx context.Context, o Options, m *manifests) (*Rehearsal, error) {
+	overrides, err := parseOverrides(o.Env)
+	if err != nil {
+		return nil, err
+	}
+
 	tempDir, err := os.MkdirTemp("", "wherry-operator")
 	if err != nil {
 		return nil, err
@@ -98,10 +107,12 @@ func start(ctx context.Context, o Options, m *manifests) (*Rehearsal, error) {
 	r := &Rehearsal{
 		options:    o,
 		manifests:  m,
+		overrides:  overrides,
 		tempDir:    tempDir,
 		authorizer: newAuthorizer(m.namespace, m.account),
 	}
 	r.healthy, r.fail = context.WithCancelCause(context.Background())
+	r.warnOfReplacedVariables()
 
 	for _, step := range []func(context.Context) error{r.build, r.choosePorts, r.startServer, r.install, r.runOperator} {
 		if err := step(ctx); err != nil {
@@ -155,36 +166,6 @@ func (r *Rehearsal) Stop() error {
 		return &Incomplete{list, err}
 	}
 	return err
-}
-
-// Wait polls check until it returns nil. It returns an error if the rehearsal has failed, ctx is
-// done, or the wait times out. A timeout error includes the last error from check, and the first
-// panic of a reconciler, if any.
-func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error) error {
-	limit := deadline.Limit(timeout)
-	expired := time.After(limit)
-
-	// The context for check outlasts the wait, so that a timeout reports a real result of check
-	// rather than "context deadline exceeded".
-	checkCtx, cancel := deadline.WithGrace(ctx, timeout+10*time.Second)
-	defer cancel()
-
-	for {
-		err := check(checkCtx)
-		if err == nil {
-			return context.Cause(r.healthy) // nil unless the rehearsal has failed
-		}
-
-		select {
-		case <-time.After(pollInterval):
-		case <-r.Failed():
-			return context.Cause(r.healthy)
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-expired:
-			return errors.Join(fmt.Errorf("after %v: %w", limit, err), r.panicked())
-		}
-	}
 }
 
 // The operator's ports are chosen some time before it listens on them. To keep them free until

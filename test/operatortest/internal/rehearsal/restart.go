@@ -83,6 +83,15 @@ func (r *Rehearsal) WithOperator(f func() error) error {
 	return f()
 }
 
+// isRestarting reports whether the supervisor is restarting the operator.
+func (r *Rehearsal) isRestarting() bool {
+	if !r.restarts.mu.TryRLock() {
+		return true
+	}
+	r.restarts.mu.RUnlock()
+	return false
+}
+
 // RestartOperator stops the operator if it is running, starts a new process, and waits until that
 // is ready.
 func (r *Rehearsal) RestartOperator(ctx context.Context) error {
