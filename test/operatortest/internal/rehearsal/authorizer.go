@@ -60,18 +60,21 @@ func (a *authorizer) start(ctx context.Context, file string) ([]string, error) {
 	a.server.ReadHeaderTimeout = timeout
 	a.serving.Go(func() { _ = a.server.Serve(listener) }) // returns when stop closes the server
 
+	flags := []string{
+		"--apiserver-flag=authorization-mode=RBAC,Webhook",
+		"--apiserver-flag=authorization-webhook-config-file=" + file,
+		"--apiserver-flag=authorization-webhook-version=v1",
+		"--apiserver-flag=authorization-webhook-cache-authorized-ttl=0",
+		"--apiserver-flag=authorization-webhook-cache-unauthorized-ttl=0",
+	}
+
 	const name = "authorizer"
-	return []string{
-			"--apiserver-flag=authorization-mode=RBAC,Webhook",
-			"--apiserver-flag=authorization-webhook-config-file=" + file,
-			"--apiserver-flag=authorization-webhook-version=v1",
-			"--apiserver-flag=authorization-webhook-cache-authorized-ttl=0",
-			"--apiserver-flag=authorization-webhook-cache-unauthorized-ttl=0",
-		}, clientcmd.WriteToFile(clientcmdapi.Config{
-			Clusters:       map[string]*clientcmdapi.Cluster{name: {Server: "http://" + listener.Addr().String()}},
-			Contexts:       map[string]*clientcmdapi.Context{name: {Cluster: name}},
-			CurrentContext: name,
-		}, file)
+	config := clientcmdapi.Config{
+		Clusters:       map[string]*clientcmdapi.Cluster{name: {Server: "http://" + listener.Addr().String()}},
+		Contexts:       map[string]*clientcmdapi.Context{name: {Cluster: name}},
+		CurrentContext: name,
+	}
+	return flags, clientcmd.WriteToFile(config, file)
 }
 
 func (a *authorizer) stop() error {
