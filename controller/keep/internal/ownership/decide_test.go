@@ -26,6 +26,9 @@ func TestWhatNeverHappens(t *testing.T) {
 		"an object that is not owned is pruned": func(c Case) bool {
 			return c.Class != Owned && c.OnPrune() != Skip
 		},
+		"a copy of a child is pruned": func(c Case) bool {
+			return c.Copy && c.OnPrune() != Skip
+		},
 		"a child with Retain is deleted": func(c Case) bool {
 			return c.Retain && (mayDo(c, Replace) || c.OnPrune() == Delete)
 		},
@@ -110,7 +113,7 @@ func allCases() (cases []Case) {
 		for phase := Active; phase <= Orphaning; phase++ {
 			c := Case{Stored: Stored{Class: class}, Owner: phase}
 			flags := []*bool{
-				&c.Terminating, &c.Referenced, &c.Marked, &c.FirstApply, &c.UnfinishedRepair,
+				&c.Terminating, &c.Referenced, &c.Marked, &c.Copy, &c.FirstApply, &c.UnfinishedRepair,
 				&c.Retain, &c.Once, &c.Replace, &c.Adopt,
 			}
 			for bits := range 1 << len(flags) {
