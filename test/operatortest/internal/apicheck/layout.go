@@ -16,9 +16,8 @@ type layout struct {
 	code  string
 	types []*declaration
 
-	// These two have an entry where the code starts, and one where its doc comment starts.
+	// Each declaration has an entry where its code starts, and one where its doc comment starts.
 	declarations map[token.Pos]*declaration
-	keywords     map[token.Pos]bool // const, import, type and var
 
 	docs     map[*ast.CommentGroup]bool // the doc comments, apart from the package's
 	trailing map[*ast.CommentGroup]bool // the comments at the end of a declaration's line
@@ -29,7 +28,6 @@ func newLayout(file *ast.File, code string) *layout {
 		file:         file,
 		code:         code,
 		declarations: map[token.Pos]*declaration{},
-		keywords:     map[token.Pos]bool{},
 		docs:         map[*ast.CommentGroup]bool{},
 		trailing:     map[*ast.CommentGroup]bool{},
 	}
@@ -49,11 +47,7 @@ func newLayout(file *ast.File, code string) *layout {
 }
 
 func (l *layout) addGenDecl(decl *ast.GenDecl) {
-	l.keywords[decl.Pos()] = true
-	if decl.Doc != nil {
-		l.keywords[decl.Doc.Pos()] = true
-		l.docs[decl.Doc] = true
-	}
+	l.docs[decl.Doc] = true
 
 	for _, spec := range decl.Specs {
 		switch spec := spec.(type) {
@@ -97,10 +91,10 @@ func (l *layout) isPackageLevel(group *ast.CommentGroup) bool {
 		return false
 	}
 
-	// Above a type or a keyword such as var, they work even inside parentheses or a function.
+	// Above a type, they work even inside the parentheses of a group of types.
 	owner := l.ownerOf(group)
 	aboveType := owner != nil && owner.typeSpec != nil
-	return aboveType || l.keywords[l.after(group)] || !l.isInsideDeclaration(group.Pos())
+	return aboveType || !l.isInsideDeclaration(group.Pos())
 }
 
 // after returns the position of the code or the comment that follows a block of comments.
