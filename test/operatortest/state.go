@@ -4,6 +4,7 @@
 package operatortest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,10 +30,25 @@ func checkConditions(ctx context.Context, c client.Reader, obj client.Object, pr
 	isCurrent := func(c metav1.Condition) bool {
 		return c.ObservedGeneration == 0 || c.ObservedGeneration >= obj.GetGeneration()
 	}
-	if !slices.ContainsFunc(conditions, func(c metav1.Condition) bool { return matches(c) && isCurrent(c) }) {
-		return fmt.Errorf("%s %s in generation %d: %+v", obj.GetName(), problem, obj.GetGeneration(), conditions)
+	if slices.ContainsFunc(conditions, func(c metav1.Condition) bool { return matches(c) && isCurrent(c) }) {
+		return nil
 	}
-	return nil
+
+	err = fmt.Errorf("%s %s in generation %d: %+v", obj.GetName(), problem, obj.GetGeneration(), conditions)
+	if len(conditions) == 0 && !isStatusWritten(obj) {
+		return fmt.Errorf("%w\n%s", err, noStatusAdvice)
+	}
+	return err
+}
+
+const noStatusAdvice = "Nothing has written its status. Check that cmd/main.go calls the controller's SetupWithManager, " +
+	"that the controller watches this object, and that Reconcile writes the status, as keep.Status does."
+
+// isStatusWritten reports whether anybody has set a field in the status of obj. The status itself
+// does not tell, because it may hold defaults.
+func isStatusWritten(obj client.Object) bool {
+	text, err := json.Marshal(obj.GetManagedFields())
+	return err != nil || bytes.Contains(text, []byte(`"f:status":{"`))
 }
 
 // checkGone returns nil if obj no longer exists, and otherwise an error that says why it still

@@ -5,6 +5,7 @@ package operatortest
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -63,4 +64,21 @@ func TestCheckGone(t *testing.T) {
 
 	harness.Must(t, client.RemoveFinalizer(ctx, c, nil, service, "example.com/dns"))
 	expect.ErrorIs(t, "without the finalizer", checkGone(ctx, c, service), nil)
+}
+
+// An object without conditions gets advice about its controller only if nobody wrote its status.
+func TestAdviceAboutAnUnwrittenStatus(t *testing.T) {
+	c := fake.NewClientBuilder().WithReturnManagedFields().Build()
+	hasAdvice := func() bool {
+		err := checkConditions(t.Context(), c, webService(), "is not Ready", nil)
+		return strings.Contains(fmt.Sprint(err), "Nothing has written its status")
+	}
+
+	service := webService()
+	harness.Must(t, c.Create(t.Context(), service))
+	expect.Equal(t, "advice for a new object", hasAdvice(), true)
+
+	service.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{Hostname: "web"}}
+	harness.Must(t, c.Status().Update(t.Context(), service))
+	expect.Equal(t, "advice after a write of the status", hasAdvice(), false)
 }

@@ -106,3 +106,19 @@ func TestLogMentionsEnvFrom(t *testing.T) {
 
 	expect.Contains(t, "log", log.String(), "Ignoring envFrom")
 }
+
+// Options.Env also reaches a restarted operator, and cannot give it another cluster. With the value
+// in these manifests, a Go program does not start.
+func TestEnvAfterARestart(t *testing.T) {
+	t.Parallel()
+	m := mustParse(t, renderExample(t))
+	m.container.Env = append(m.container.Env, corev1.EnvVar{Name: "GOMEMLIMIT", Value: "malformed"})
+	env := []string{"GOMEMLIMIT=1GiB", "KUBECONFIG=" + t.TempDir()}
+
+	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, Env: env, Log: t.Output()}, m)
+	harness.Must(t, err)
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
+	harness.Must(t, rehearsal.RestartOperator(t.Context()))
+
+	wantWebhookToDefaultNewWebsite(t, rehearsal, "restarted")
+}

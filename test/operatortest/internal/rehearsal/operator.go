@@ -51,6 +51,7 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 		&probeFilter{out: r.options.Log},
 		&lineWriter{onLine: log.read},
 		&lineWriter{onLine: r.notePanic},
+		&lineWriter{onLine: r.noteReconcileError},
 	)
 	cmd.Dir = r.options.Dir
 	cmd.Stdout, cmd.Stderr = output, output

@@ -80,6 +80,9 @@ type Rehearsal struct {
 	executable executable   // the latest build of the operator
 	log        *operatorLog // scans the output of the latest operator process
 	restarts   restarts
+
+	lastError    atomic.Pointer[reconcileError]
+	auditFlushed atomic.Bool // the audit log has reached the request of flushAuditLog
 }
 
 // Start starts the cluster and the operator. It returns when the operator is ready and its
@@ -158,6 +161,7 @@ func (e *Incomplete) Unwrap() error { return e.Other }
 // is not empty, the error is an *Incomplete.
 func (r *Rehearsal) Stop() error {
 	err := r.StopOperator()
+	r.flushAuditLog()
 	r.CheckOwners(context.Background()) // needs the API server, so it must come before its stop
 	err = errors.Join(err, r.server.stop(), r.authorizer.stop(), os.RemoveAll(r.tempDir))
 	err = cmp.Or(context.Cause(r.healthy), err) // an earlier failure takes precedence

@@ -6,6 +6,7 @@ package rehearsal
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,4 +38,21 @@ func TestLimitOfAWait(t *testing.T) {
 			expect.Equal(t, name+": simulated time", time.Since(began).Round(time.Second), tc.want)
 		})
 	}
+}
+
+// A pause of the process, as at a breakpoint, costs a wait only a second.
+func TestPauseDoesNotUseUpAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		breakpoint := sync.OnceValue(func() bool {
+			time.Sleep(5 * time.Minute)
+			return false
+		})
+		began := time.Now()
+
+		ctx, stop := withPausableTimeout(t.Context(), 30*time.Second, breakpoint)
+		defer stop()
+		<-ctx.Done()
+
+		expect.Equal(t, "simulated time", time.Since(began).Round(time.Second), 5*time.Minute+29*time.Second)
+	})
 }

@@ -1,0 +1,66 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// The latest error of a reconciler is found in each log format. Other errors are not taken for one.
+func TestLatestReconcileError(t *testing.T) {
+	loggers := map[string]func(io.Writer) logr.Logger{"json": jsonLogger, "console": consoleLogger, "slog": slogLogger}
+	for format, newLogger := range loggers {
+		rehearsal := &Rehearsal{}
+		rehearsal.lastError.Store(&reconcileError{text: "an earlier error"})
+		logger := newLogger(&lineWriter{onLine: rehearsal.noteReconcileError})
+
+		logger.Error(errors.New(`Secret "a" not found`), "Reconciler error")
+		logger.Error(errors.New("another error"), "Could not renew the lease")
+
+		expect.Equal(t, format, rehearsal.lastError.Load().text, `Secret "a" not found`)
+	}
+}
+
+// The error of a running operator is among the likely causes of a failure.
+func TestReconcileErrorIsALikelyCause(t *testing.T) {
+	t.Parallel()
+	rehearsal := startExample(t, renderExample(t))
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
+	none := corev1.ResourceList{"services": resource.MustParse("0")}
+	quota := &corev1.ResourceQuota{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "no-services"},
+		Spec:       corev1.ResourceQuotaSpec{Hard: none},
+	}
+	harness.Must(t, rehearsal.admin.Create(t.Context(), quota))
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		service := &corev1.Service{ObjectMeta: quota.ObjectMeta, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}}}
+		if rehearsal.admin.Create(ctx, service, client.DryRunAll) == nil {
+			return errors.New("the quota is not enforced")
+		}
+		return nil
+	})
+
+	harness.Must(t, rehearsal.admin.Create(t.Context(), website("a")))
+
+	retryUntilSuccess(t, rehearsal, func(context.Context) error {
+		causes := rehearsal.LikelyCauses()
+		if !strings.HasPrefix(causes, "The latest reconcile error") || !strings.Contains(causes, quota.Name) {
+			return errors.New("the causes lack a reconcile error about the quota: " + causes)
+		}
+		return nil
+	})
+}
