@@ -47,6 +47,9 @@
 // change a status, the report names the field in a hint. Such a change suggests that a workflow had
 // stopped halfway, and needed another reconcile to go on.
 //
+// If a list already changes its order within a step of a run without a fault, that plan is tried
+// first. The first problem then ends the test, and the report begins with the list.
+//
 // The faults are made in the transport of the manager's rest.Config, so that the
 // controllers run unchanged. Reads from the API server are not disturbed.
 //

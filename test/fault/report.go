@@ -20,6 +20,7 @@ type report struct {
 	impossible  []plan   // the fault could not be made
 	hints       []string // they fail nothing
 	accepted    []string // the hints about errors with which a step ends
+	orderHint   string   // names a list that was reordered in a run without a fault
 	plans       int
 	skipped     int   // by Scenario.Skip
 	untried     int   // for lack of time
