@@ -65,13 +65,16 @@ func (f *fixture) clientWithHook(before func(verb string, obj client.Object) err
 }
 
 // clientFrozenAt imitates a stale cache: every read returns configMap as it is now, whatever
-// happens to it later. Writes go to the server.
+// happens to it later. Writes, and reads of the Site, go to the server.
 func (f *fixture) clientFrozenAt(configMap *corev1.ConfigMap) client.Client {
 	snapshot := configMap.DeepCopy()
 	return f.interceptedClient(interceptor.Funcs{
 		Get: func(
-			_ context.Context, _ client.WithWatch, _ client.ObjectKey, obj client.Object, _ ...client.GetOption,
+			ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, _ ...client.GetOption,
 		) error {
+			if _, isOwner := obj.(*Site); isOwner {
+				return c.Get(ctx, key, obj)
+			}
 			snapshot.DeepCopyInto(obj.(*corev1.ConfigMap))
 			return nil
 		},

@@ -4,14 +4,17 @@
 package keep_test
 
 import (
+	"context"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
 // A child with keep.Retain has no owner reference. It survives pruning and the deletion of its
@@ -143,4 +146,60 @@ func TestChildElsewhereIsRetainedWhenItChangesSets(t *testing.T) {
 
 	f.must(oldSet.Apply(t.Context(), liveClient, f.site))
 	elsewhere.wantOutlivesOwner(pvcYAML)
+}
+
+// The spec has turned Retain on. A reconcile with an older copy of the owner must not turn it off.
+func TestStaleOwnerCannotEndARetention(t *testing.T) {
+	tests := map[string]struct {
+		rule       keep.Rule
+		staleChild bool
+	}{
+		"plain":                  {},
+		"Once":                   {rule: keep.Once},
+		"the child is stale too": {staleChild: true},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			set, c := childSet(&corev1.ConfigMapList{}), liveClient
+			page := f.configMap("page", "data")
+			f.must(set.Apply(t.Context(), c, f.site, page))
+			staleSite := f.site.DeepCopyObject().(*Site)
+			if test.staleChild {
+				c = f.clientFrozenAt(page)
+			}
+			f.patch(f.site, `{"spec":{"image":"web:2"}}`)
+			retained := f.configMap("page", "data")
+			f.must(set.Apply(t.Context(), liveClient, f.site, keep.With(retained, keep.Retain)))
+
+			err := set.Apply(t.Context(), c, staleSite, keep.With(f.configMap("page", "data"), test.rule))
+
+			f.wantUnchanged(retained)
+			f.wantAPIError(err, metav1.StatusReasonConflict)
+
+			// The current generation can end it.
+			f.must(set.Apply(t.Context(), c, f.site, keep.With(f.configMap("page", "data"), test.rule)))
+			f.wantControlledBySite(retained)
+		})
+	}
+}
+
+// If admission rejects the patch for Retain, a stage that waits must not hide that.
+func TestRejectedRetainIsReportedWhileAStageWaits(t *testing.T) {
+	f := newFixture(t)
+	f.mustApplyChild(pvcYAML)
+	f.installWebhook("UPDATE", "persistentvolumeclaims", func(context.Context, admission.Request) admission.Response {
+		return admission.Denied("PVCs are frozen")
+	})
+	f.waitUntilTrue("the webhook is active", func() bool {
+		return liveClient.Update(t.Context(), f.getStored(pvcYAML), client.DryRunAll) != nil
+	})
+
+	err := defaultSet.ApplyStages(t.Context(), liveClient, f.site,
+		stage{f.object(deploymentYAML)},
+		stage{keep.With(f.object(pvcYAML), keep.Retain)})
+
+	f.wantStalled(err, "Refused", "is not retained yet")
+	f.wantError(err, "PVCs are frozen")
+	f.wantExists(f.object(deploymentYAML))
 }

@@ -28,14 +28,14 @@ func (c *child) retain(ctx context.Context) error {
 
 	err := c.retainLive(ctx)
 	if rejection.Is(err) {
-		// An admission policy rejects the child's current content. [child.write] tries again after
-		// it has applied the desired content.
-		return nil
+		// An admission policy may reject only the child's current content. If the call gets as far
+		// as this child, [child.write] tries again after it has applied the desired content.
+		return refused("the child is not retained yet, and can still be deleted with its owner: %w", err)
 	}
 	return err
 }
 
-// retainLive is like retain, but always reads from the server, and also returns rejections.
+// retainLive is like retain, but always reads from the server, and does not explain a rejection.
 func (c *child) retainLive(ctx context.Context) error {
 	return retryStaleRead(func() error {
 		current, err := c.getLive(ctx)
