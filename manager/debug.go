@@ -18,6 +18,25 @@ func (m *controllerManager) describe() (p debugpage.Process) {
 	if e := m.lifecycle.election; e != nil {
 		identity, self := e.elector.Leader()
 		p.Leader = &debugpage.Leader{Identity: identity, Self: self}
+		if self && e.termIsOver() {
+			// While requests for the lease fail, the last holder that was seen is this process.
+			p.Leader = &debugpage.Leader{}
+		}
 	}
 	return p
+}
+
+// termIsOver reports whether this process was the leader, and no longer is.
+func (e *election) termIsOver() bool {
+	term := e.term.Load()
+	if term == nil {
+		return false
+	}
+
+	select {
+	case <-term.Over():
+		return true
+	default:
+		return false
+	}
 }

@@ -5,6 +5,7 @@ package manager
 
 import (
 	"encoding/json"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,5 +71,29 @@ func TestDebugPageShowsTheLeader(t *testing.T) {
 
 		must(t, stop())
 		contains(t, logOutput(), "http://memory/debug/controllers/", "Became the leader")
+	})
+}
+
+// A leader that has stood down because it cannot reach the lease does not know who leads.
+func TestDebugPageOfAFormerLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lock := new(fake.Board).Lock("me")
+		server := newTestServer(0)
+		options := server.electionOptions()
+		options.LeaderElectionResourceLockInterface = lock
+		options.LeaderElectionStandDown = true
+		mgr := server.newManager(t, options).(*controllerManager)
+		stop := start(t, mgr)
+		<-mgr.Elected()
+
+		lock.Fail(errors.New("partition"))
+		time.Sleep(time.Minute)
+		expect.Equal(t, "leader during the partition", mgr.describe().Leader, &debugpage.Leader{})
+
+		lock.Fail(nil)
+		time.Sleep(time.Minute)
+		expect.Equal(t, "leader afterwards", mgr.describe().Leader, &debugpage.Leader{Identity: "me", Self: true})
+
+		must(t, stop())
 	})
 }

@@ -56,6 +56,10 @@ func TestPageSaysThatNoControllerIsRegistered(t *testing.T) {
 	}{
 		{name: "no controller", setUp: func(*Page) {}, wantNotice: true},
 		{name: "one controller", setUp: func(p *Page) { p.Show(singleRun{result: "done"}, true) }},
+		{name: "the controller has stopped", setUp: func(p *Page) {
+			p.Show(singleRun{result: "done"}, true)
+			p.Show(singleRun{result: "done"}, false)
+		}},
 		{name: "another replica has all shards", setUp: func(p *Page) {
 			p.ShowShards(func() []Shard { return []Shard{{Owner: "other"}} })
 		}},

@@ -25,8 +25,8 @@ const (
 	shownFields = 2 // of a cause, until it is opened
 )
 
-func (o *Overview) view(now time.Time, q query) *document {
-	d := &document{title: "Controllers", updated: now, query: q, sections: o.summary(now, q)}
+func (o *Overview) view(now time.Time, q query, hadController bool) *document {
+	d := &document{title: "Controllers", updated: now, query: q, sections: o.summary(now, q, hadController)}
 	if l := o.Leader; l != nil {
 		who := "another process, " + cmp.Or(l.Identity, "not known yet")
 		if l.Self {
@@ -46,7 +46,7 @@ func (o *Overview) view(now time.Time, q query) *document {
 
 func (c *Controller) view(now time.Time, q query) *document {
 	alone := Overview{Controllers: []Controller{*c}}
-	return &document{title: "Controller " + c.Name, up: Path, updated: now, query: q, sections: append(alone.summary(now, q), c.section(now, q, false))}
+	return &document{title: "Controller " + c.Name, up: Path, updated: now, query: q, sections: append(alone.summary(now, q, true), c.section(now, q, false))}
 }
 
 // section shows a controller and its objects; if short is set, only the first ones.

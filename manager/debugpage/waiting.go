@@ -54,8 +54,8 @@ func (o *Overview) waits(now time.Time, q query) section {
 }
 
 // summary returns the sections at the top of a page: the problems, and any waiting objects.
-func (o *Overview) summary(now time.Time, q query) []section {
-	sections := []section{o.problems(now, q)}
+func (o *Overview) summary(now time.Time, q query, hadController bool) []section {
+	sections := []section{o.problems(now, q, hadController)}
 	if waits := o.waits(now, q); len(waits.rows) > 0 {
 		sections = append(sections, waits)
 	}

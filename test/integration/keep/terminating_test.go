@@ -16,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // Nothing can be created in a terminating Namespace, or for a terminating CRD. If that Namespace or
@@ -178,4 +179,24 @@ func (f *fixture) setUpTerminatingCRD(set keep.Children, owner client.Object) {
 	})
 	f.delete(f.object(thingCRDYAML))
 	f.waitUntilCreateIsRejected(f.object(newThingYAML))
+}
+
+// A namespace's deletion can remove the children before their owner. That is no failure, unless
+// the owner's cleanup needs a new child.
+func TestOwnerWaitsInItsOwnTerminatingNamespace(t *testing.T) {
+	f := newFixture(t)
+	f.addFinalizer(f.site, childrenFinalizer)
+	f.delete(namespaceNamed(f.ns))
+	f.waitUntilCreateIsRejected(f.configMap("probe", "x"))
+	createChild := func() error { return f.applyChildren(f.configMap("page", "x")) }
+
+	waitErr := createChild()
+	f.wantState(waitErr, "Reconciling/ChildDeleting")
+	expect.Equal(t, "has the server's cause", apierrors.HasStatusCause(waitErr, corev1.NamespaceTerminatingCause), true)
+
+	f.delete(f.site)
+	f.reload(f.site)
+	_, cleanupErr := keep.Finalizer(t.Context(), liveClient, f.site, childrenFinalizer, createChild)
+	f.wantState(cleanupErr, "Reconciling/Retrying")
+	f.wantError(cleanupErr, waitErr.Error())
 }
