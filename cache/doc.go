@@ -69,6 +69,8 @@
 //   - A label has changed, and the watch is late. Suppose that an object's label changes from app=a
 //     to app=b. Until the watch delivers that change, the object can be missing from both the list
 //     for app=a and the list for app=b.
+//   - With SkipForbiddenNamespaces, you have lost the permission for a namespace since your write.
+//     A List of all namespaces then does not wait for that write.
 //   - The kind belongs to an aggregated API server whose resourceVersions are not numbers. For such
 //     a kind, the cache remembers your write for only five minutes.
 //   - Your NewCache function wraps the cache in a type of your own. The client then cannot tell the

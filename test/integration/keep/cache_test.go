@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -132,4 +133,29 @@ func TestKindIsInstalledLater(t *testing.T) {
 		return liveClient.List(t.Context(), f.thingList()) != nil
 	})
 	f.must(pruneAll())
+}
+
+// docs/cache.md gives the cost of a transform: one request for each unchanged child in each call.
+func TestTransformCostsOneWriteForEachChild(t *testing.T) {
+	tests := map[string]struct {
+		options    cache.ByObject
+		wantWrites int
+	}{
+		"no transform":     {wantWrites: 0},
+		"no managedFields": {options: cache.ByObject{Transform: cache.TransformStripManagedFields()}, wantWrites: 6},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			ctx, set := withAllKindsWatched(t.Context()), childSet(&corev1.ConfigMapList{})
+			f.must(set.Apply(ctx, liveClient, f.site, f.configMap("home", "x"), f.configMap("news", "x")))
+			c := f.cachedClient(withCacheFor(&corev1.ConfigMap{}, test.options))
+
+			for range 3 {
+				f.must(set.Apply(ctx, c, f.site, f.configMap("home", "x"), f.configMap("news", "x")))
+			}
+
+			expect.Equal(t, "writes in three calls with two children", len(f.managerWrites()), test.wantWrites)
+		})
+	}
 }
