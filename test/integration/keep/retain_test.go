@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
@@ -199,7 +200,32 @@ func TestRejectedRetainIsReportedWhileAStageWaits(t *testing.T) {
 		stage{f.object(deploymentYAML)},
 		stage{keep.With(f.object(pvcYAML), keep.Retain)})
 
-	f.wantStalled(err, "Refused", "is not retained yet")
+	f.wantState(err, "Reconciling/ChildNotReady")
+	f.wantError(err, "/data: the child is not retained yet")
 	f.wantError(err, "PVCs are frozen")
 	f.wantExists(f.object(deploymentYAML))
+}
+
+// A retained PVC is not safe while admission keeps the Namespace of another set from being retained.
+func TestRejectedRetainOfAHolderIsReported(t *testing.T) {
+	f := newFixture(t)
+	namespaceSet, pvcSet, owner := f.holderSet(), f.holderSet(), f.clusterScopedOwner()
+	pvcSet.FieldOwner = "inner"
+	var denial error
+	c := f.clientWithHook(func(verb string, obj client.Object) error {
+		if verb == "patch" && obj.GetObjectKind().GroupVersionKind().Kind == "Namespace" {
+			return denial
+		}
+		return nil
+	})
+
+	err := f.reconcileOnce(func(ctx context.Context) error {
+		if err := namespaceSet.Apply(ctx, c, owner, f.object(namespaceYAML)); err != nil {
+			return err
+		}
+		denial = apierrors.NewBadRequest("Namespaces are frozen")
+		return pvcSet.Apply(ctx, c, owner, keep.With(f.object(pvcInNamespaceYAML), keep.Retain))
+	})
+
+	f.wantStalled(err, "Refused", "Namespaces are frozen")
 }

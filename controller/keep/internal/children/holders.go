@@ -71,7 +71,7 @@ func (c child) retainIfHolding(ctx context.Context) error {
 	}
 
 	c.rules.Retain = true
-	return c.retain(ctx)
+	return refusedIfRejected(c.retain(ctx))
 }
 
 // findRetained asks the server for a retained object in content that is not being deleted, and

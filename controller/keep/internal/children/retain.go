@@ -10,6 +10,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
@@ -26,16 +27,21 @@ func (c *child) retain(ctx context.Context) error {
 		}
 	}
 
-	err := c.retainLive(ctx)
+	return c.retainLive(ctx)
+}
+
+// retainEarly is retain for a child that the call is going to apply. A rejection is only a wait,
+// because a policy may reject just the child's current content. [child.write] tries again after it
+// has applied the desired content.
+func (c *child) retainEarly(ctx context.Context) error {
+	err := c.retain(ctx)
 	if rejection.Is(err) {
-		// An admission policy may reject only the child's current content. If the call gets as far
-		// as this child, [child.write] tries again after it has applied the desired content.
-		return refused("the child is not retained yet, and can still be deleted with its owner: %w", err)
+		return outcome.Waiting("ChildNotReady", "the child is not retained yet, so deleting the owner would delete it: %v", err)
 	}
 	return err
 }
 
-// retainLive is like retain, but always reads from the server, and does not explain a rejection.
+// retainLive is like retain, but always reads from the server.
 func (c *child) retainLive(ctx context.Context) error {
 	return retryStaleRead(func() error {
 		current, err := c.getLive(ctx)
