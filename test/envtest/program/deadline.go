@@ -30,7 +30,7 @@ func withinTest(ctx context.Context) (context.Context, context.CancelFunc) {
 		return context.WithCancel(ctx)
 	}
 	return context.WithDeadlineCause(ctx, started.Add(limit-lastWords),
-		fmt.Errorf("the test's time limit of %v was used up; run %q first", limit, BuildCommand))
+		fmt.Errorf("the test's time limit of %v was used up; run %s first", limit, buildAdvice))
 }
 
 // checkTime fails if the test's time limit is so near that a build would be cut
@@ -38,7 +38,7 @@ func withinTest(ctx context.Context) (context.Context, context.CancelFunc) {
 func checkTime() error {
 	limit := testTimeout()
 	if left := limit - time.Since(started); limit != 0 && left < longBuild {
-		return fmt.Errorf("the API server program is to be built, which may take longer than the %v that are left of this test's %v: run %q first, or give the test more time with -timeout", left.Round(time.Second), limit, BuildCommand)
+		return fmt.Errorf("the API server program is to be built, which may take longer than the %v that are left of this test's %v: run %s first, or give the test more time with -timeout", left.Round(time.Second), limit, buildAdvice)
 	}
 	return nil
 }

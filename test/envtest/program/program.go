@@ -18,8 +18,11 @@ import (
 const Env = "WHERRY_APISERVER"
 
 // BuildCommand is what to run ahead of tests where a build would not fit into
-// their time.
+// their time. In a module with a vendor directory, add -mod=readonly after "go run".
 const BuildCommand = "go run " + self + "/envtest/build"
+
+// buildAdvice is how errors name BuildCommand, whose value is released API and cannot change.
+const buildAdvice = `"` + BuildCommand + `" (with a vendor directory, use go run -mod=readonly)`
 
 // Find returns the path of the API server program: the one that Env names, or
 // else one in a folder of its own, which it fills first if the program is missing
@@ -121,7 +124,7 @@ func (s source) compile(ctx context.Context, target string, progress io.Writer) 
 		return err
 	}
 	if _, err := exec.LookPath("go"); err != nil {
-		return fmt.Errorf("the API server program must be built, and there is no go command: install Go, or name a program built elsewhere by %q in %s", BuildCommand, Env)
+		return fmt.Errorf("the API server program must be built, and there is no go command: install Go, or name a program built elsewhere by %s in %s", buildAdvice, Env)
 	}
 	fmt.Fprintln(progress, "building the API server program; the first time this takes minutes")
 	folder, remove, err := s.fetch(ctx, filepath.Dir(target))

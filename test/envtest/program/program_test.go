@@ -331,7 +331,7 @@ func TestFindErrors(t *testing.T) {
 		{"a time limit that is too near", func(t *testing.T, _ string) source {
 			limit(t, longBuild-time.Minute)
 			return tree(t, "x")
-		}, []string{"7m0s", BuildCommand, "-timeout"}},
+		}, []string{"7m0s", BuildCommand, "-mod=readonly", "-timeout"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.set(t, alone(t))

@@ -121,7 +121,7 @@ func (s source) download(ctx context.Context, empty string) (string, error) {
 		return "", fmt.Errorf("download the API server's source: %w", context.Cause(ctx))
 	}
 	why := strings.TrimSpace(answer.Error + "\n" + complaint.String())
-	return "", fmt.Errorf("download the API server's source: go mod download %s: %w: %s; if this machine reaches no module proxy, build the program on one that does with %q and name it in %s", at, failed, why, BuildCommand, Env)
+	return "", fmt.Errorf("download the API server's source: go mod download %s: %w: %s; if this machine reaches no module proxy, build the program on one that does with %s and name it in %s", at, failed, why, buildAdvice, Env)
 }
 
 // without is the environment less these variables.
