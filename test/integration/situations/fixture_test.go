@@ -45,6 +45,7 @@ type fixture struct {
 	clock     *clocktesting.FakeClock
 	provider  provider.Fake
 	published sync.Map // the output of the node agent and of the gateway
+	queues    sync.Map // by name
 }
 
 func newFixture(t *testing.T, r row, env *envtest.Environment, binary string) *fixture {

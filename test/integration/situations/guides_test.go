@@ -50,7 +50,7 @@ var (
 // 64 characters, one more than a label value allows.
 var guideRows = []row{
 	childrenRow, stagesRow, serverRow, dataRow, lastBackupRow, statusRow, referencesRow,
-	finalizersRow, labellerRow, tutorialRow,
+	finalizersRow, outsideRow, labellerRow, tutorialRow,
 }
 
 // The basic reconciler runs a Deployment and a Service for each Site.
