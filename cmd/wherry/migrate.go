@@ -85,6 +85,9 @@ does not have them, copy them from examples/operator in Wherry's repository. The
 the merge is hack/scaffold.txtar, which is compressed, so that a search and replace across
 the project cannot change it by accident.
 
+A project from before 0.16.0 keeps the two-minute waits of its tests, and its lenient
+readSample. For the newer ones, see test/e2e/e2e_test.go in examples/operator.
+
 After the merge, the command checks the result:
 
   - It renders your kustomize overlays in config, and fails if the merge has broken one.

@@ -1,3 +1,6 @@
+# make image and the release workflow ignore this file. If you change it, build with
+# make docker-buildx instead, also in .github/workflows/release.yml.
+
 # Go compiles for every architecture on the builder's own, so nothing is emulated.
 FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
 ARG TARGETARCH

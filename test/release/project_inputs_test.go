@@ -26,6 +26,7 @@ import (
 	"os"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/vault/api/v1alpha1"
@@ -40,6 +41,7 @@ func TestRead(t *testing.T) {
 		})
 	}
 	fmt.Printf("unstructured: %s\n", readSample(t, "cases/second", &unstructured.Unstructured{}).GetName())
+	fmt.Printf("namesake: %s\n", readSample(t, "cases/second", &corev1.ServiceAccount{}).Name)
 }
 `
 
@@ -78,6 +80,9 @@ func checkSamples(t *testing.T, dir string) {
 			text: `{"kind": "Secret"}` + "\n---\n" + `{"kind": "Vault", "metadata": {"name": "right"}}`,
 			want: "json: right\n",
 		},
+		{file: "crlf", text: strings.ReplaceAll(account+"---\n"+vault, "\n", "\r\n"), want: "crlf: right\n"},
+		{file: "bom", text: "\ufeff" + vault, want: "bom: right\n"},
+		{file: "bom-separator", text: "\ufeff---\n" + vault, want: "bom-separator: right\n"},
 
 		// For these files, it reports an error.
 		{file: "other", text: account, want: "config/samples/cases/other has no object of the kind Vault"},
@@ -86,6 +91,23 @@ func checkSamples(t *testing.T, dir string) {
 		{file: "utf16", text: asciiToUTF16(account + "---\n" + vault), want: "cases/utf16" + notSplit},
 		{file: "typo", text: vault + "spek: {}\n", want: "config/samples/cases/typo: error unmarshaling"},
 		{file: "broken", text: "[broken\n---\n" + vault, want: "config/samples/cases/broken: error converting"},
+		{
+			file: "capital",
+			text: vault + "spec: {Replicas: 2}\n",
+			want: `cases/capital: error unmarshaling the object: strict decoding error: unknown field "spec.Replicas"`,
+		},
+		{file: "number", text: vault + "spec: {html: 404}\n", want: "cases/number: error unmarshaling"},
+		{file: "twice", text: vault + "spec: {html: a, html: b}\n", want: "cases/twice: error unmarshaling"},
+		{
+			file: "version",
+			text: strings.Replace(vault, "v1alpha1", "v1", 1),
+			want: "cases/version has the apiVersion storage.example.com/v1, want storage.example.com/v1alpha1\n",
+		},
+		{
+			file: "group",
+			text: strings.Replace(vault, "storage.example.com", "storage", 1),
+			want: "cases/group has the apiVersion storage/v1alpha1, want storage.example.com/v1alpha1\n",
+		},
 	}
 
 	for _, sample := range cases {
@@ -94,6 +116,11 @@ func checkSamples(t *testing.T, dir string) {
 	testFile := filepath.Join(dir, "test/e2e/read_test.go")
 	write(t, testFile, readSamplesTestSource)
 	defer func() { must(t, os.Remove(testFile)) }()
+
+	// A CRD with the name of a built-in kind says nothing about the samples of that kind.
+	namesake := filepath.Join(dir, "config/crd/bases/namesake.yaml")
+	write(t, namesake, strings.Replace(keyCRD, "kind: Key", "kind: ServiceAccount", 1))
+	defer func() { must(t, os.Remove(namesake)) }()
 
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-run", "^TestRead$", "./test/e2e")
 	cmd.Dir = dir
@@ -104,6 +131,7 @@ func checkSamples(t *testing.T, dir string) {
 	}
 	// An unstructured object asks for no kind, so it gets the first document.
 	contains(t, string(output), "unstructured: account\n")
+	contains(t, string(output), "namesake: account\n")
 }
 
 // idToken is an unsigned JWT that expires in the year 2286, so no identity provider is asked.

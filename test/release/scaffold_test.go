@@ -76,7 +76,7 @@ func TestMakeTestShowsWarningsAndPanics(t *testing.T) {
 
 	replaceIn(t, reconciler, "children := ", "_ = *obj.DeletionTimestamp\nchildren := ")
 	said, err = makeTest(t, dir)
-	if err == nil || strings.Contains(said, "after 2m") {
+	if err == nil || strings.Contains(said, "after 2m") || strings.Contains(said, "raise WaitTimeout") {
 		t.Errorf("after a panic, make test ends with %v, want a failure without a wait:\n%s", err, said)
 	}
 	_, report, _ := strings.Cut(said, "a reconciler has panicked:\n")

@@ -71,6 +71,12 @@ func newCustomizedProject(t *testing.T, term *terminal, release string) {
 		"\n\tMine string `json:\"mine,omitempty\"`")
 	insertAfter(t, filepath.Join(dir, "config/webhook/kustomization.yaml"), "- manifests.yaml\n", "- mine.yaml\n")
 	write(t, filepath.Join(dir, "config/webhook/mine.yaml"), handWrittenWebhook)
+	insertAfter(t, filepath.Join(dir, "cmd/main.go"), "logs.BindFlags(flags)\n", "\tflags.String(\"mine\", \"\", \"My flag.\")\n")
+	insertBefore(t, filepath.Join(dir, "Dockerfile"), "ENTRYPOINT", "COPY mine /mine\n")
+	// If the release's tests accept a sample that kubectl rejects, they must still pass afterwards.
+	if !strings.Contains(read(t, filepath.Join(dir, "test/e2e/e2e_test.go")), "Strict: true") {
+		replaceIn(t, filepath.Join(dir, "config/samples/storage_v1alpha1_backup.yaml"), "replicas:", "Replicas:")
+	}
 	// Like an editor's "replace all", this also changes the merge base in hack/scaffold.txtar.
 	term.runAndKeepState(t, "git grep -l 128Mi | xargs perl -pi -e s/128Mi/512Mi/")
 
@@ -92,8 +98,9 @@ func checkUpgrade(t *testing.T, term *terminal) {
 	equal(t, "changes to the user's own code", changed, "")
 
 	// Merged files have both the user's edits and the additions to the templates.
-	merged := term.mustRun(t, "cat Makefile cmd/main.go config/manager/manager.yaml")
+	merged := term.mustRun(t, "cat Makefile Dockerfile cmd/main.go config/manager/manager.yaml")
 	contains(t, merged, "@echo mine", "45*time.Minute", "# mine", "memory: 512Mi")
+	contains(t, merged, "My flag.", "COPY mine /mine", "the release workflow ignore this file")
 	contains(t, merged, "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget",
 		"$(NAMESPACE_TOOL) apply", "$(NAMESPACE_TOOL) delete", "client-go/plugin/pkg/client/auth")
 

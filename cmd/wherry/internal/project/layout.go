@@ -49,6 +49,9 @@ type Values struct {
 	Hub        string // the version that this one is converted to
 	FromClone  bool   // the project was created from a checkout of Wherry
 
+	// LenientTests selects the test setup of a project that was created before release 0.16.0.
+	LenientTests bool
+
 	// HasGroupVersion says that the user's code in the API package declares the name GroupVersion.
 	HasGroupVersion bool
 

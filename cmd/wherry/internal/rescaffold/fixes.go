@@ -79,6 +79,25 @@ func keepCPUUnlimited(base, fresh scaffold.Base) {
 	}
 }
 
+// dockerfileNotice matches the comment that the Dockerfile begins with since release 0.16.0.
+var dockerfileNotice = regexp.MustCompile(`^# make image .*\n(#.*\n)*\n`)
+
+// keepDockerfileStart withholds dockerfileNotice if the user has changed how the file begins. A
+// comment is not worth a conflict, and Docker ignores a syntax directive that follows one.
+func (m *Merge) keepDockerfileStart(base, fresh scaffold.Base) {
+	const name = "Dockerfile"
+	own, _ := m.project.Files.Read(name) // a deleted file needs no notice either
+	if base[name] == nil || dockerfileNotice.Match(base[name]) || dockerfileNotice.Match(own) {
+		return
+	}
+
+	firstLine, _, _ := bytes.Cut(base[name], []byte("\n"))
+	ownFirstLine, _, _ := bytes.Cut(own, []byte("\n"))
+	if !bytes.Equal(ownFirstLine, firstLine) {
+		fresh[name] = dockerfileNotice.ReplaceAll(fresh[name], nil)
+	}
+}
+
 // scaleRule matches the rule of an editor role that allows kubectl scale.
 var scaleRule = regexp.MustCompile(`(?m)^- \{apiGroups: .*/scale"\].*\n`)
 

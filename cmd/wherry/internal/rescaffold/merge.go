@@ -113,13 +113,16 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	return context.Cause(ctx)
 }
 
-// freshLike renders the current scaffold with the project names found in base.
+// freshLike renders the current scaffold with the project names and the test setup found in base.
 func freshLike(base scaffold.Base, scratch string) (scaffold.Base, error) {
 	config, err := project.ParseConfig(base[project.ConfigFile])
 	if err != nil {
 		return nil, fmt.Errorf("in the base of the merge: %w", err)
 	}
-	fresh, err := freshFor(config, scratch)
+
+	command := scaffold.Like(config)
+	command.LenientTests = base.HasLenientTests()
+	fresh, err := freshFor(command, scratch)
 	if err != nil {
 		return nil, err
 	}
@@ -129,9 +132,9 @@ func freshLike(base scaffold.Base, scratch string) (scaffold.Base, error) {
 	return fresh, nil
 }
 
-// freshFor renders the current scaffold in memory, for a project with the given config.
-func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
-	p, err := scaffold.Like(config).Draft(filepath.Join(scratch, "unwritten"))
+// freshFor renders the current scaffold in memory, as command would write it.
+func freshFor(command scaffold.New, scratch string) (scaffold.Base, error) {
+	p, err := command.Draft(filepath.Join(scratch, "unwritten"))
 	if err != nil {
 		return nil, err
 	}
@@ -150,6 +153,7 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	keepCPUUnlimited(m.base, m.fresh)
 	keepEditorRules(m.base, m.fresh)
 	m.keepOwnData(m.base, m.fresh)
+	m.keepDockerfileStart(m.base, m.fresh)
 	for _, step := range []func() error{m.checkScriptNames, m.fixUserRoles, m.fixCARole, m.addNewFiles} {
 		err := step()
 		if err != nil {
@@ -324,7 +328,7 @@ func paragraphs(parts ...string) string {
 
 // showDifferences prints a diff from the project's files to those of a new project with its names.
 func showDifferences(ctx context.Context, out io.Writer, p *project.Project, scratch string) error {
-	fresh, err := freshFor(p.Config, scratch)
+	fresh, err := freshFor(scaffold.Like(p.Config), scratch)
 	if err != nil {
 		return err
 	}

@@ -51,6 +51,7 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 	keepCPUUnlimited(before, after)
 	keepEditorRules(before, after)
 	m.keepOwnData(before, after)
+	m.keepDockerfileStart(before, after)
 
 	accepted, declined := 0, 0
 	for _, name := range before.Names() {

@@ -4,6 +4,7 @@
 package scaffold
 
 import (
+	"bytes"
 	"maps"
 	"path"
 	"slices"
@@ -60,6 +61,13 @@ func BaseOf(files *draft.Draft) Base {
 
 // Names returns the names of the files, sorted.
 func (b Base) Names() []string { return slices.Sorted(maps.Keys(b)) }
+
+// HasLenientTests reports whether the project was created before release 0.16.0. Its tests may
+// depend on waits of two minutes, and on samples that the API server would reject. So each later
+// Base of that project must have the lenient test setup too.
+func (b Base) HasLenientTests() bool {
+	return !bytes.Contains(b["test/e2e/e2e_test.go"], []byte("WaitTimeout:"))
+}
 
 // Record writes b into the BaseFile of a new project.
 func (b Base) Record(files *draft.Draft) { Record{Base: b}.Write(files) }

@@ -40,6 +40,9 @@ type New struct {
 	Version       string // such as v1; defaults to FirstVersion
 	ClusterScoped bool
 	Webhooks      bool // give the kind a defaulting and a validating webhook
+
+	// LenientTests recreates the test setup of an older project; see [Base.HasLenientTests].
+	LenientTests bool
 }
 
 // Created is the result of New.
@@ -165,6 +168,7 @@ func (n New) Draft(dir string) (*project.Project, error) {
 		templates = []string{"package", "kind", "example"}
 	}
 	v.FromClone = n.From.Checkout != ""
+	v.LenientTests = n.LenientTests
 
 	err = project.Render(p, v, append([]string{"project", "config"}, templates...)...)
 	if err == nil && !v.Namespaced {

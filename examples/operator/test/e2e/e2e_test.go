@@ -6,11 +6,16 @@ package e2e
 
 import (
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"sigs.k8s.io/yaml"
 
 	"github.com/wherry-dev/wherry/client"
@@ -28,7 +33,13 @@ func start(t *testing.T, groups ...func(*runtime.Scheme) error) *operatortest.Op
 // startWith gives the operator more arguments, such as the address of a fake.
 func startWith(t *testing.T, args []string, groups ...func(*runtime.Scheme) error) *operatortest.Operator {
 	t.Helper()
-	return operatortest.Start(t, operatortest.Options{Dir: "../..", Args: args, Scheme: schemeOf(t, groups...), FailOnPanic: true})
+	return operatortest.Start(t, operatortest.Options{
+		Dir:         "../..",
+		Args:        args,
+		Scheme:      schemeOf(t, groups...),
+		FailOnPanic: true,
+		WaitTimeout: 30 * time.Second, // for Eventually and the Wait methods
+	})
 }
 
 func schemeOf(t *testing.T, groups ...func(*runtime.Scheme) error) *runtime.Scheme {
@@ -46,10 +57,61 @@ func readSample[T client.Object](t *testing.T, file string, obj T) T {
 	text, err := os.ReadFile("../../config/samples/" + file)
 	must(t, err)
 	obj.SetNamespace("default")
-	if err := yaml.UnmarshalStrict(sampleDocument(t, file, text, obj), obj); err != nil {
-		t.Fatalf("config/samples/%s: %v", file, err)
+
+	// Like the API server, this decoder rejects Replicas for replicas, and a number for a string.
+	strictYAML := json.SerializerOptions{Yaml: true, Strict: true}
+	decoder := json.NewSerializerWithOptions(json.DefaultMetaFactory, nil, runtime.NewScheme(), strictYAML)
+	if _, _, err := decoder.Decode(sampleDocument(t, file, text, obj), nil, obj); err != nil {
+		t.Fatalf("config/samples/%s: error unmarshaling the object: %v", file, err)
+	}
+
+	// The client ignores the apiVersion of a typed object, so only kubectl would notice a wrong one.
+	apiVersion := obj.GetObjectKind().GroupVersionKind().GroupVersion().String()
+	served := servedAPIVersions(t, reflect.TypeOf(obj).Elem())
+	if apiVersion != "" && len(served) > 0 && !slices.Contains(served, apiVersion) {
+		t.Fatalf("config/samples/%s has the apiVersion %s, want %s", file, apiVersion, strings.Join(served, " or "))
 	}
 	return obj
+}
+
+// servedAPIVersions returns the API versions in which the project's CRDs serve a kind. It returns
+// nil for a type of another project, which may have the same name as one of yours.
+func servedAPIVersions(t *testing.T, kind reflect.Type) (apiVersions []string) {
+	t.Helper()
+	type definition struct {
+		Spec struct {
+			Group    string
+			Names    struct{ Kind string }
+			Versions []struct {
+				Name   string
+				Served bool
+			}
+		}
+	}
+
+	thisPackage := reflect.TypeFor[definition]().PkgPath()
+	module, _, _ := strings.Cut(thisPackage, "/test/e2e")
+	if !strings.HasPrefix(kind.PkgPath(), module+"/") {
+		return nil
+	}
+
+	files, err := filepath.Glob("../../config/crd/bases/*.yaml")
+	must(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		var crd definition
+		if err := yaml.Unmarshal(text, &crd); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+
+		for _, version := range crd.Spec.Versions {
+			if crd.Spec.Names.Kind == kind.Name() && version.Served {
+				apiVersions = append(apiVersions, crd.Spec.Group+"/"+version.Name)
+			}
+		}
+	}
+	return apiVersions
 }
 
 // sampleDocument returns the first YAML document that has the kind of obj, or names no kind.
