@@ -97,6 +97,9 @@ func (b *bench) measure(pick *regexp.Regexp, named bool) (results []result, err 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, b.stopCluster(), os.RemoveAll(b.dir)) }()
+	if err := writeCertificate(b.dir); err != nil {
+		return nil, fmt.Errorf("write the certificate for metrics: %w", err)
+	}
 	began := time.Now()
 	fmt.Println(heading)
 	for _, r := range rows() {

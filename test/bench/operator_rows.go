@@ -144,6 +144,9 @@ func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 		o.args = append(o.args, "-options", withoutDisableFor)
 		name += "-cached-secrets"
 	}
+	if strings.Contains(o.tags, ",project") {
+		o.args = append(o.args, "-metrics-cert-path", b.dir)
+	}
 	if b.profiles != "" {
 		o.profiles = filepath.Join(b.profiles, name)
 	}

@@ -6,6 +6,8 @@
 package main
 
 import (
+	"flag"
+
 	_ "k8s.io/client-go/plugin/pkg/client/auth"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
@@ -16,10 +18,12 @@ import (
 // The build tag project adds what a generated project has besides its reconciler: authentication
 // plugins, protected metrics, health probes and a webhook server.
 func init() {
+	certDir := flag.String("metrics-cert-path", "", "the `DIRECTORY` with tls.crt and tls.key for the metrics server")
 	configure = func(o *ctrl.Options) {
 		o.Metrics = metricsserver.Options{
 			BindAddress:    "127.0.0.1:0",
 			SecureServing:  true,
+			CertDir:        *certDir,
 			FilterProvider: filters.WithAuthenticationAndAuthorization,
 		}
 		o.HealthProbeBindAddress = "127.0.0.1:0"
