@@ -3,6 +3,8 @@
 
 package main
 
+import "strings"
+
 // gate lists the tests that the presubmit script .ci/run adds to make test. Each of these packages
 // is also in table.
 //
@@ -29,12 +31,42 @@ var gate = []group{
 		flags:    short,
 	},
 
-	// These are chosen from the tests that make test skips or shortens.
+	// These test shipped code that deletes or rewrites users' data or files.
 	{
-		name:     "The command's changes to users' files",
+		name:     "The command's changes to users' files and stored objects",
 		dir:      "cmd/wherry",
-		packages: []string{".", "./internal/migrate"},
+		packages: []string{".", "./internal/migrate", "./internal/storage"},
 	},
+	{
+		name:     "Namespaces in users' clusters",
+		dir:      "test",
+		packages: []string{"./operatortest/namespaces"},
+	},
+	{
+		name:     "Users' clusters and directories in envtest",
+		dir:      "test",
+		packages: []string{"./envtest"},
+		flags: onlyTests(
+			"TestExistingCluster", "TestOnlyTrueMeansTheExistingCluster",
+			"TestDataSurvivesARestart", "TestCertificateOfTheCaller",
+		),
+	},
+	{
+		name:     "Files in the server's data directory",
+		dir:      "test/apiserver",
+		packages: []string{"./identity", "./private", "./internal/datadir"},
+	},
+	{
+		name:     "Damaged, shared and replaced data directories",
+		dir:      "test/apiserver",
+		packages: []string{"./program"},
+		flags: onlyTests(
+			"TestDamagedFoldersStayAsTheyAre", "TestRepair", "TestCheckAndRepairRefuse",
+			"TestOneServerPerFolder", "TestBackupIsPutInPlaceUnderARunningServer",
+		),
+	},
+
+	// These are chosen from the other tests that make test skips or shortens.
 	{
 		name:     "Generated histories of children",
 		dir:      "test",
@@ -55,3 +87,8 @@ var gate = []group{
 
 // short holds the flags of a group that always runs with -short.
 var short = []string{"-short"}
+
+// onlyTests returns the flags of a group that runs just the named tests of a slow package.
+func onlyTests(names ...string) []string {
+	return []string{"-run=^(" + strings.Join(names, "|") + ")$"}
+}
