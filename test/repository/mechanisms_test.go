@@ -25,51 +25,52 @@ import (
 // reconcileKeys are the context keys through which the packages controller, controller/keep and
 // client share information during a reconcile. controller/DESIGN.md has a table of them.
 var reconcileKeys = map[string]string{
-	"client.WriteObserverKey":   "the debug page must see the writes of every client, also of a wrapped one",
-	"extension.ReadObserverKey": "TrackReads must see the reads of every client, also of a wrapped one",
-	"reads.watcherKey":          "keep may skip a write only if the controller watches the kind",
-	"reads.liveKey":             "keep must pass the cache, and client.Client cannot get a method for that",
-	"reads.wholeKey":            "keep must not take a transformed object for the stored one",
-	"reads.repeatedKey":         "keep reads the same missing kind in each reconcile",
-	"applied.Key":               "two calls of Apply in one reconcile must not delete each other's children",
-	"unfinished.Key":            "the result of a reconcile does not say which condition keep.Status has set",
-	"ownstatus.contextKey":      "IgnoreOwnStatus must know which writes are those of keep.Status",
-	"keep.finalizerCallsKey":    "the message of keep.Status names a finalizer that the reconcile has not reached",
+	"client.WriteObserverKey":   "The client reports each write to the debug page, even if the user has wrapped the client.",
+	"extension.ReadObserverKey": "The client reports each read to TrackReads, even if the user has wrapped the client.",
+	"reads.watcherKey":          "keep asks whether the controller watches a kind. Only then may it skip a write.",
+	"reads.liveKey":             "keep asks the client to bypass the cache. A new method would break implementations of client.Client.",
+	"reads.wholeKey":            "keep asks the client to confirm that no transform of the cache has changed an object.",
+	"reads.repeatedKey":         "keep lets the client remember that a kind is not installed, because each reconcile reads it again.",
+	"applied.Key":               "Apply records its calls, so that two calls in one reconcile do not delete each other's children.",
+	"unfinished.Key":            "keep.Status reports its condition for the controller's metric. reconcile.Result has no such field.",
+	"ownstatus.contextKey":      "keep.Status records its writes, so that IgnoreOwnStatus can drop their events.",
+	"keep.finalizerCallsKey":    "Finalizers record their calls, so that keep.Status can name one that the reconcile has not reached.",
 }
 
-// otherKeys are the context keys that are used within a single layer of the library.
+// otherKeys are the context keys that are used within a single layer of the library. Most pass
+// through a method whose signature controller-runtime defines, such as Runnable.Start.
 var otherKeys = map[string]string{
-	"admission.requestKey":           "controller-runtime's RequestFromContext",
-	"client.resultKey":               "client-go's rest.Request does not return the headers of a response",
-	"controller.reconcileContextKey": "controller-runtime's ReconcileIDFromContext, and the causes of a reconcile",
-	"extension.lastStartKey":         "only a restartable controller keeps sources, and Runnable.Start has no argument for that",
-	"history.contextKey":             "a source gets its controller's history, and Source.Start cannot get another argument",
-	"httpserver.stopSignalKey":       "a server learns when the manager begins to stop",
-	"leaderelection.termKey":         "a write is refused once the leadership under which it began has ended",
-	"recovery.contextKey":            "a source gets its controller's recorder of panics",
-	"shards.cacheOnlyKey":            "a shard asks its own cache whether it has an object",
-	"shards.handlerKey":              "a read in a map function belongs to the watch that called the function",
-	"sources.setupKey":               "only a watch of the setup waits for a wrapper's new cache, also inside a user's source",
+	"admission.requestKey":           "It holds the request for RequestFromContext, which is part of controller-runtime's API.",
+	"client.resultKey":               "It passes the headers of a response to the client, because rest.Request does not return them.",
+	"controller.reconcileContextKey": "It holds the causes of a reconcile, and its ID for controller-runtime's ReconcileIDFromContext.",
+	"extension.lastStartKey":         "It tells a controller that it will not be restarted, so it need not keep its sources.",
+	"history.contextKey":             "It gives a source the controller's history. The signature of Source.Start cannot change.",
+	"httpserver.stopSignalKey":       "It tells an HTTP server that the manager has begun to stop, before the server's context ends.",
+	"leaderelection.termKey":         "It holds the leadership term in which a write began, so that the write fails after that term.",
+	"recovery.contextKey":            "It lets a source report a recovered panic to its controller.",
+	"shards.cacheOnlyKey":            "It limits a Get to the shard's own cache, even if another shard has the object.",
+	"shards.handlerKey":              "It tells a shard which watch has called the map function that is reading an object.",
+	"sources.setupKey":               "It marks the watches of a controller's setup. Only they wait for a wrapper's new cache.",
 }
 
 // statefulVariables are the package variables that hold state, apart from Prometheus collectors.
 var statefulVariables = map[string]string{
-	"controller/keep.cleanUps": "a clean-up gets no context that could say that it is one",
-	"controller/keep.inUse":    "which Secret a finalizer has used must outlast a reconcile, and must not be copied with annotations",
-	"controller/keep.messages": "the pauses between writes of a message must outlast a reconcile",
-	"internal/writes.contexts": "the debug page must see writes that are made with context.TODO()",
-	"internal/writes.bound":    "saves the lookup in contexts while that is empty",
+	"controller/keep.cleanUps": "It lists the objects whose cleanup function is running. That function takes no context.",
+	"controller/keep.inUse":    "It remembers between reconciles which Secret a finalizer uses. An annotation could restart pods.",
+	"controller/keep.messages": "It remembers status writes between reconciles, to limit those that change only a message.",
+	"internal/writes.contexts": "It maps workers to their reconciles, so that the debug page sees writes with context.TODO().",
+	"internal/writes.bound":    "It counts the entries of writes.contexts, so that a write can skip the lookup if there are none.",
 
-	"cache.runningCaches":           "one collector reports the metrics of all caches",
-	"cache/packed.dictionaries":     "all caches share the dictionary of a kind",
-	"client/apiutil.advised":        "advice about the scheme is logged once",
-	"client/fake/conformance.runs":  "gives each case a namespace of its own",
-	"controller.metricUsers":        "controllers of the same name share their series",
-	"controller/history.clock":      "orders the writes and events of all controllers",
-	"controller/history.versions":   "says who wrote a version, because controllers can wake each other",
-	"controller/history.versionsMu": "guards versions",
-	"manager/debugpage.shared":      "a controller without a manager has a page too",
-	"manager/debugpage.hasPages":    "details are recorded only if the process serves a page",
+	"cache.runningCaches":           "It lists all caches, because a single Prometheus collector reports their metrics.",
+	"cache/packed.dictionaries":     "It holds each kind's compression dictionary, which all caches share.",
+	"client/apiutil.advised":        "It remembers that advice about the scheme was logged, so that it is logged only once.",
+	"client/fake/conformance.runs":  "It counts the test cases that have run, so that each gets its own namespace.",
+	"controller.metricUsers":        "It counts the controllers of each name, because they share the series of their metrics.",
+	"controller/history.clock":      "It puts the writes and events of all controllers into one order.",
+	"controller/history.versions":   "It records who wrote each resourceVersion, because one controller can trigger another.",
+	"controller/history.versionsMu": "It is the mutex for history.versions.",
+	"manager/debugpage.shared":      "It is the debug page for controllers that have no manager.",
+	"manager/debugpage.hasPages":    "It says whether the process serves a debug page. If not, controllers record no details.",
 
 	"client/apiutil.protobufLock":        requiredByUpstreamAPI,
 	"client/apiutil.replacedScheme":      requiredByUpstreamAPI,
@@ -96,8 +97,8 @@ var statefulVariables = map[string]string{
 
 // Reasons that several entries of statefulVariables share.
 const (
-	requiredByUpstreamAPI = "controller-runtime's API makes this a matter of the whole process"
-	savesWork             = "it only saves work, and changes no result"
+	requiredByUpstreamAPI = "In controller-runtime's API, this state is global to the process."
+	savesWork             = "It is a cache or a pool, which saves work and changes no result."
 )
 
 // Every context key must be listed above, and those in reconcileKeys also in the design notes.
