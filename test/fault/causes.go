@@ -33,7 +33,7 @@ func (x *exploration) explainBaseline(err error) error {
 	if hint := x.report.orderHint; hint != "" {
 		err = fmt.Errorf("%s\n%w", hint, err)
 	}
-	if text := clusterevents.Warnings(x.config, x.report.began); text != "" {
+	if text := clusterevents.Warnings(x.config, x.report.began, nil); text != "" {
 		err = fmt.Errorf("%w\n%s", err, text)
 	}
 	return err

@@ -101,6 +101,18 @@ func TestHintAboutAMapComesFirst(t *testing.T) {
 	}
 }
 
+// The hint also precedes the messages about progress, which go test prints above the failure.
+func TestHintAboutAMapPrecedesTheProgress(t *testing.T) {
+	t.Parallel()
+	said := ""
+	opts := options{only: orderPlan.String(), say: func(line string) { said += line + "\n" }}
+
+	_, err := explore(t.Context(), server(t), newAppScenario(reversesEnv(2, 1)), opts)
+
+	expect.ErrorIs(t, "explore", err, nil)
+	wantPrefix(t, "messages", said, "running the steps without a fault\nhint: podtemplates default/web")
+}
+
 // The events are read before Explore restores the server.
 func TestFailureShowsWarningEvents(t *testing.T) {
 	t.Parallel()

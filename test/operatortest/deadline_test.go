@@ -35,3 +35,11 @@ func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 	lateTest.Late.Store(true)
 	lateTest.WantFailure(startAnother, "cannot start the operator", "raise -timeout")
 }
+
+// A negative WaitTimeout does not mean "no limit", so Start rejects it.
+func TestNegativeWaitTimeout(t *testing.T) {
+	recorder := &harness.LateTest{T: t}
+	start := func() { operatortest.Start(recorder, operatortest.Options{WaitTimeout: -1}) }
+
+	recorder.WantFailure(start, "use a positive duration")
+}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/events"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
@@ -63,4 +65,19 @@ func TestReconcileErrorIsALikelyCause(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// The operator's own pod runs nothing, so its events are no cause of a failure.
+func TestOperatorPodIsNoLikelyCause(t *testing.T) {
+	t.Parallel()
+	const env = "        env:\n"
+	rehearsal := startExample(t, replaceOnce(t, renderExample(t), env, "        envFrom: [{secretRef: {name: absent}}]\n"+env))
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
+	harness.Within(t, harness.Timeout, "an event about the Secret", func() bool {
+		return strings.Contains(events.Warnings(rehearsal.Config, time.Time{}, nil), "absent")
+	})
+
+	if causes := rehearsal.LikelyCauses(); strings.Contains(causes, "absent") {
+		t.Errorf("got the causes %q, want none about the Secret", causes)
+	}
 }

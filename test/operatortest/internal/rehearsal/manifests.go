@@ -36,6 +36,7 @@ type manifests struct {
 	// These fields describe the operator's pod.
 	namespace, account string // account is the name of the ServiceAccount
 	node               string // the node's name for a DaemonSet; empty for a Deployment
+	workload           string // the name of the Deployment or DaemonSet
 	labels             labels.Set
 	container          corev1.Container // the container named "manager"
 	services           []string         // the Services that select the pod, as NAMESPACE/NAME
@@ -143,6 +144,7 @@ func (m *manifests) findWorkload(kind string) bool {
 			if c.Name == "manager" {
 				m.namespace = object.GetNamespace()
 				m.account = cmp.Or(pod.Spec.ServiceAccountName, "default")
+				m.workload = object.GetName()
 				m.labels = pod.Labels
 				m.container = c
 				return true
