@@ -51,7 +51,7 @@ func (s *source) replacesZero(m *marker) string {
 }
 
 // resolve follows a type through the named types of the package in dir. It returns the predeclared
-// type at the end, and the markers on the way. For any other type, such as a pointer, it returns "".
+// type at the end, and the markers on the way. For other types, such as pointers, it returns "".
 func (s *source) resolve(dir string, typ ast.Expr) (underlying string, markers []*marker) {
 	seen := map[string]bool{} // code that does not compile can have a cycle
 	for {
