@@ -81,9 +81,14 @@ func TestFailureBeginsWithItsCause(t *testing.T) {
 		},
 	}
 	for name, tc := range tests {
-		failed := &failedTest{}
 		t.Run(name, func(t *testing.T) {
-			failed.TB = t
+			failed := &failedTest{TB: t}
+			t.Cleanup(func() { // runs after the cleanup of Start, which completes the output
+				for _, want := range append(tc.want, `"absent" not found`, "Insufficient cpu", `"unknown" not found`) {
+					expect.Contains(t, "output", failed.firstTenLines(), want)
+				}
+			})
+
 			options := operatortest.Options{Dir: "../../examples/operator", Args: []string{"--watch-namespaces=default"}}
 			options.WaitTimeout = time.Millisecond // must not limit the start or the stop
 			operator := operatortest.Start(failed, options)
@@ -91,9 +96,5 @@ func TestFailureBeginsWithItsCause(t *testing.T) {
 
 			tc.fail(failed, operator)
 		})
-
-		for _, want := range append(tc.want, `"absent" not found`, "Insufficient cpu", `"unknown" not found`) {
-			expect.Contains(t, name, failed.firstTenLines(), want)
-		}
 	}
 }
