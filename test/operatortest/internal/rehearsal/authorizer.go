@@ -18,6 +18,7 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
@@ -37,6 +38,9 @@ type authorizer struct {
 	refused  map[missing.Permission]bool // what the operator needed, and RBAC did not allow
 	mayGrant bool                        // lets the operator grant permissions that it lacks
 	bindings bindings
+
+	// needed counts the requests for each refused permission, less those that noteConflict excuses.
+	needed map[missing.Permission]int
 }
 
 func newAuthorizer(namespace, account string) *authorizer {
@@ -44,6 +48,7 @@ func newAuthorizer(namespace, account string) *authorizer {
 		user:      "system:serviceaccount:" + namespace + ":" + account,
 		namespace: namespace,
 		refused:   map[missing.Permission]bool{},
+		needed:    map[missing.Permission]int{},
 		bindings:  newBindings(),
 	}
 }
@@ -140,7 +145,25 @@ func (a *authorizer) note(p missing.Permission) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.refused[a.asInMarkers(p)] = true
+	a.needed[a.asInMarkers(p)]++
 	return true
+}
+
+// noteConflict handles the audit event of a write that failed with a conflict. If that was an apply
+// of package keep, it excuses one get of the object: keep tries that request before its next
+// attempt, but does not need it. The event can arrive before or after that request.
+func (a *authorizer) noteConflict(e auditEvent) {
+	var body metav1.PartialObjectMetadata
+	isApply := strings.Contains(e.RequestURI, "force=true") && json.Unmarshal(e.RequestObject, &body) == nil
+	if !isApply || body.Labels["wherry.dev/children"] == "" {
+		return
+	}
+
+	ref := e.ObjectRef
+	get := missing.Permission{Verb: "get", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace, Name: ref.Name}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.needed[a.asInMarkers(get)]--
 }
 
 // asInMarkers returns p with its namespace as it would be written in an RBAC marker.
@@ -167,7 +190,7 @@ func (a *authorizer) noteWrite(e auditEvent) {
 func (a *authorizer) noted() []missing.Permission {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.Collect(maps.Keys(a.refused))
+	return slices.DeleteFunc(slices.Collect(maps.Keys(a.refused)), func(p missing.Permission) bool { return a.needed[p] <= 0 })
 }
 
 // ruleField matches one field of an RBAC rule in an API server error, such as Verbs:["get" "list"].
