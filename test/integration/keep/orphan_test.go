@@ -185,3 +185,16 @@ func (f *fixture) fateOf(orphan *unstructured.Unstructured) string {
 	}
 	return "kept"
 }
+
+// A new StatefulSet would adopt the pods and PVCs that a replacement has orphaned, and the garbage
+// collector would delete them with it. So a stale copy of a deleted owner must not create one.
+func TestDeletedOwnerGetsNoNewStatefulSet(t *testing.T) {
+	f := newFixture(t)
+	f.delete(&Site{ObjectMeta: f.named("a")})
+	ownsItsPVCs := statefulSetYAML.with("spec.persistentVolumeClaimRetentionPolicy", "{whenDeleted: Delete}")
+
+	err := f.applyChild(ownsItsPVCs, keep.Replace)
+
+	f.wantState(err, "Reconciling/Deleting")
+	f.wantGone(f.object(statefulSetYAML))
+}

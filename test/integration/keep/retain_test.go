@@ -229,3 +229,22 @@ func TestRejectedRetainOfAHolderIsReported(t *testing.T) {
 
 	f.wantStalled(err, "Refused", "Namespaces are frozen")
 }
+
+// The rejection of the patch for Retain is about the stored Secret, whose values it can quote.
+func TestRejectedRetainShowsNoStoredPassword(t *testing.T) {
+	f := newFixture(t)
+	f.mustApplyChild(secretYAML.with("stringData.password", "hunter2"))
+	c := f.clientWithHook(func(verb string, obj client.Object) error {
+		if verb == "patch" && obj.GetName() == "login" {
+			return apierrors.NewBadRequest("hunter2 is too weak")
+		}
+		return nil
+	})
+
+	err := defaultSet.ApplyStages(t.Context(), c, f.site,
+		stage{f.object(deploymentYAML)},
+		stage{keep.With(f.object(secretYAML), keep.Retain)})
+
+	f.wantError(err, "is not retained yet")
+	f.wantNoSubstring(err.Error(), "hunter2")
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/desired"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
@@ -122,4 +123,21 @@ func (r replacement) prepareStatefulSet(ctx context.Context) error {
 		return refused("the StatefulSet is not replaced, because its pods and claims must stay: %w", err)
 	}
 	return resizePVCs(ctx, r.child, have, want)
+}
+
+// confirmOwnerOfStatefulSet runs before a StatefulSet with the rule Replace is created. With
+// "whenDeleted: Delete", it returns an error if the owner was deleted after the caller read it. The
+// new StatefulSet would adopt the PVCs of the old one, and the garbage collector would delete them.
+func (c *child) confirmOwnerOfStatefulSet(ctx context.Context) error {
+	ownsPVCs := jsontree.StringAt(c.manifest.Object, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") == "Delete"
+	wasRead := c.Owner.Object.GetResourceVersion() != "" // not so in many unit tests
+	if !ownsPVCs || !wasRead || c.Elsewhere || c.Owner.Phase != ownership.Active {
+		return nil
+	}
+
+	err := confirmOwner(ctx, c.writer.client, c.Owner, ownership.Missing)
+	if apierrors.IsForbidden(err) {
+		return nil // creating a child needs no permission for its owner
+	}
+	return err
 }

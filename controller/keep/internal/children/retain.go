@@ -10,6 +10,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
@@ -35,10 +36,16 @@ func (c *child) retain(ctx context.Context) error {
 // has applied the desired content.
 func (c *child) retainEarly(ctx context.Context) error {
 	err := c.retain(ctx)
-	if rejection.Is(err) {
-		return outcome.Waiting("ChildNotReady", "the child is not retained yet, so deleting the owner would delete it: %v", err)
+	if !rejection.Is(err) {
+		return err
 	}
-	return err
+
+	// The rejection can quote the stored values of a Secret, and only desired values are redacted.
+	cause := err.Error()
+	if c.Kind == kinds.Secret {
+		cause = "the server has rejected a patch of its metadata"
+	}
+	return outcome.Waiting("ChildNotReady", "the child is not retained yet, so deleting the owner would delete it: %s", cause)
 }
 
 // retainLive is like retain, but always reads from the server.
