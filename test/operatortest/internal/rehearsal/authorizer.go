@@ -18,7 +18,6 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
@@ -39,7 +38,7 @@ type authorizer struct {
 	mayGrant bool                        // lets the operator grant permissions that it lacks
 	bindings bindings
 
-	// needed counts the requests for each refused permission, less those that noteConflict excuses.
+	// needed counts the requests for each refused permission, less those that were optional.
 	needed map[missing.Permission]int
 }
 
@@ -147,23 +146,6 @@ func (a *authorizer) note(p missing.Permission) bool {
 	a.refused[a.asInMarkers(p)] = true
 	a.needed[a.asInMarkers(p)]++
 	return true
-}
-
-// noteConflict handles the audit event of a write that failed with a conflict. If that was an apply
-// of package keep, it excuses one get of the object: keep tries that request before its next
-// attempt, but does not need it. The event can arrive before or after that request.
-func (a *authorizer) noteConflict(e auditEvent) {
-	var body metav1.PartialObjectMetadata
-	isApply := strings.Contains(e.RequestURI, "force=true") && json.Unmarshal(e.RequestObject, &body) == nil
-	if !isApply || body.Labels["wherry.dev/children"] == "" {
-		return
-	}
-
-	ref := e.ObjectRef
-	get := missing.Permission{Verb: "get", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace, Name: ref.Name}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.needed[a.asInMarkers(get)]--
 }
 
 // asInMarkers returns p with its namespace as it would be written in an RBAC marker.

@@ -9,6 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -23,8 +25,7 @@ func TestGetAfterAConflictOfKeepIsNotMissing(t *testing.T) {
 	const serviceRule = "  - services\n  verbs:\n  - create\n  - delete\n"
 	rehearsal := startExample(t, replaceOnce(t, renderExample(t), serviceRule+"  - get\n", serviceRule))
 	defer func() { _ = rehearsal.Stop() }() // it reports the last get
-	owner := website("owner")
-	harness.Must(t, rehearsal.admin.Create(ctx, owner))
+	owner := unreconciledOwner(t, rehearsal)
 	set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{&corev1.ServiceList{}}}
 	stale := serviceWithPort(80)
 	harness.Must(t, set.Apply(ctx, rehearsal.admin, owner, stale))
@@ -37,6 +38,44 @@ func TestGetAfterAConflictOfKeepIsNotMissing(t *testing.T) {
 
 	harness.Must(t, asOperator.Get(ctx, client.ObjectKeyFromObject(stale), &corev1.Service{}))
 	expect.Equal(t, "missing permissions after a plain get", len(rehearsal.authorizer.noted()), 1)
+}
+
+const statefulSetThatOwnsPVCs = `
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {namespace: default, name: db}
+spec:
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: db, image: db}]}`
+
+// Package keep creates a StatefulSet even if it may not get the owner.
+func TestGetOfAStatefulSetsOwnerIsNotMissing(t *testing.T) {
+	rendered := replaceOnce(t, renderExample(t), "  - deployments\n", "  - deployments\n  - statefulsets\n")
+	rehearsal := startExample(t, rendered)
+	defer func() { expect.ErrorIs(t, "Stop", rehearsal.Stop(), nil) }()
+	owner := unreconciledOwner(t, rehearsal)
+	child, kind := &unstructured.Unstructured{}, &unstructured.UnstructuredList{}
+	harness.Must(t, yaml.Unmarshal([]byte(statefulSetThatOwnsPVCs), child))
+	kind.SetGroupVersionKind(child.GroupVersionKind().GroupVersion().WithKind("StatefulSetList"))
+	set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{kind}}
+
+	err := set.Apply(t.Context(), newOperatorClient(t, rehearsal), owner, keep.With(child, keep.Replace))
+
+	harness.Must(t, err)
+	rehearsal.flushAuditLog()
+	expect.Equal(t, "missing permissions", len(rehearsal.authorizer.noted()), 0)
+}
+
+// unreconciledOwner stops the operator, whose cache could send get requests too. It then creates a
+// ConfigMap, which needs none of the operator's webhooks.
+func unreconciledOwner(t *testing.T, rehearsal *Rehearsal) client.Object {
+	harness.Must(t, rehearsal.StopOperator())
+	owner := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "owner"}}
+	harness.Must(t, rehearsal.admin.Create(t.Context(), owner))
+	return owner
 }
 
 func serviceWithPort(port int32) *corev1.Service {

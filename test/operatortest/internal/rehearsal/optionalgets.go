@@ -1,0 +1,61 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+)
+
+// Package keep tries two get requests that it can do without, so they are no missing permissions.
+// The audit event of the related apply identifies each. It can arrive before or after the get.
+
+// noteConflict excuses the get of a child that follows a conflict.
+func (a *authorizer) noteConflict(e auditEvent) {
+	if ref := e.ObjectRef; appliedChild(e) != nil {
+		a.excuse(missing.Permission{Verb: "get", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace, Name: ref.Name})
+	}
+}
+
+// noteStatefulSet excuses the get of an owner before the creation of a StatefulSet that owns PVCs.
+func (a *authorizer) noteStatefulSet(e auditEvent) {
+	if e.ObjectRef.Resource != "statefulsets" || !bytes.Contains(e.RequestObject, []byte(`"whenDeleted":"Delete"`)) {
+		return
+	}
+	child := appliedChild(e)
+	if child == nil || child.UID != "" { // only an update has a UID
+		return
+	}
+
+	if owner := metav1.GetControllerOf(child); owner != nil {
+		plural, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+		for _, namespace := range []string{child.Namespace, ""} { // the owner may be cluster-scoped
+			a.excuse(missing.Permission{Verb: "get", Group: plural.Group, Resource: plural.Resource, Namespace: namespace, Name: owner.Name})
+		}
+	}
+}
+
+// excuse lets one request for p go unreported.
+func (a *authorizer) excuse(p missing.Permission) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.needed[a.asInMarkers(p)]--
+}
+
+// appliedChild returns the body of the request if that is an apply of package keep, or else nil.
+func appliedChild(e auditEvent) *metav1.PartialObjectMetadata {
+	var body metav1.PartialObjectMetadata
+	isApply := strings.Contains(e.RequestURI, "force=true") && json.Unmarshal(e.RequestObject, &body) == nil
+	if !isApply || body.Labels["wherry.dev/children"] == "" {
+		return nil
+	}
+	return &body
+}
