@@ -20,7 +20,7 @@ import (
 // controllers poll, such a list makes any run fail at random, in ways that do not point to it.
 func (x *exploration) runBaseline(ctx context.Context) (*run, error) {
 	r, err := x.run(ctx, plan{}, x.scenario.Settle)
-	if r != nil && x.report.orderHint == "" {
+	if r != nil && x.report.orderHint == "" && !x.scenario.skips(orderPlan) {
 		x.report.orderHint = r.findReorderedList()
 	}
 	return r, err

@@ -113,6 +113,18 @@ func TestHintAboutAMapPrecedesTheProgress(t *testing.T) {
 	wantPrefix(t, "messages", said, "running the steps without a fault\nhint: podtemplates default/web")
 }
 
+// A scenario that skips the plan about order gets no hint about it either.
+func TestSkipTurnsOffTheHintAboutAMap(t *testing.T) {
+	t.Parallel()
+	scenario := newAppScenario(reversesEnv(2, 1))
+	scenario.Plans = 1
+	scenario.Skip = []string{orderPlan.String()}
+
+	result := mustExplore(t, scenario, options{})
+
+	expect.Equal(t, "hint", result.orderHint, "")
+}
+
 // The events are read before Explore restores the server.
 func TestFailureShowsWarningEvents(t *testing.T) {
 	t.Parallel()

@@ -30,8 +30,8 @@ import (
 // It also fails if false or 0 comes back changed, as happens when Go omits the value and the API
 // server fills in a default. It tries each Boolean whose default is true, and each number that has
 // a default and a minimum of 0. It skips a value that the conversion rejects or that either
-// version's schema forbids. CEL rules are not evaluated: a rule that reads only this field is
-// assumed to forbid the value, unless it uses oldSelf.
+// version's schema forbids. CEL rules are not evaluated: a condition that reads only this field is
+// assumed to forbid the value, unless it uses oldSelf or is a plain upper bound.
 //
 // except lists the paths of fields that may be lost, such as "spec.old". A path omits list indexes
 // and map keys, as in "spec.ports.name".

@@ -12,10 +12,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/celrule"
 )
 
 var (
 	omitsZero  = regexp.MustCompile(`\bjson:"[^"]*,omit(empty|zero)[,"]`)
+	jsonName   = regexp.MustCompile(`\bjson:"([^",]*)`)
 	numberType = regexp.MustCompile(`^(u?int|float)\d*$`)
 )
 
@@ -42,7 +45,7 @@ func (s *source) replacesZero(m *marker) string {
 	default:
 		return ""
 	}
-	if slices.ContainsFunc(markers, func(other *marker) bool { return mayForbid(other, zero) }) {
+	if slices.ContainsFunc(markers, func(other *marker) bool { return mayForbid(other, zero) }) || s.hasRuleAgainstZero(m) {
 		return ""
 	}
 
@@ -77,9 +80,31 @@ func mayForbid(m *marker, zero string) bool {
 	case "kubebuilder:validation:Enum":
 		return !slices.Contains(listItem.FindAllString(m.Value, -1), zero)
 	case "kubebuilder:validation:XValidation":
-		return !strings.Contains(m.Value, "oldSelf") // such a rule only restricts updates
+		return celrule.MayForbidZero(ruleOf(m))
 	}
 	return isMinimum(m) && isPositive(m.Value)
+}
+
+// hasRuleAgainstZero reports whether a CEL rule in the package of m may forbid the zero of m's field.
+// It compares only the field's name, so it can take another field's rule for this one's.
+func (s *source) hasRuleAgainstZero(m *marker) bool {
+	name := jsonName.FindStringSubmatch(m.owner.field.Tag.Value)[1]
+	isField := func(selected string) bool { return strings.HasSuffix(selected, "."+name) }
+
+	return slices.ContainsFunc(s.markers, func(other *marker) bool {
+		return other.Name == "kubebuilder:validation:XValidation" && path.Dir(other.file) == path.Dir(m.file) &&
+			celrule.MayForbidZeroIn(ruleOf(other), isField)
+	})
+}
+
+// ruleOf returns the CEL expression of an XValidation marker.
+func ruleOf(m *marker) string {
+	_, rule, _ := strings.Cut(m.Value, "rule=")
+	if quoted, err := strconv.QuotedPrefix(rule); err == nil {
+		return quoted[1 : len(quoted)-1]
+	}
+	rule, _, _ = strings.Cut(rule, ",")
+	return rule
 }
 
 func isMinimum(m *marker) bool {

@@ -89,6 +89,11 @@ func TestMistakeGetsOneWarning(t *testing.T) {
 			want: "(*Count)",
 		},
 		{
+			name: "rule with an upper bound",
+			code: inStruct(defaultOne, minimumZero, validation+`XValidation:rule="self <= 10",message="many"`, "F int"+omitEmpty),
+			want: "(*int)",
+		},
+		{
 			name: "immutable Boolean",
 			code: inStruct(defaultTrue, validation+`XValidation:rule="self == oldSelf"`, "F bool"+omitEmpty),
 			want: "(*bool)",
@@ -156,6 +161,10 @@ func TestCodeThatMayBeCorrectGetsNoWarning(t *testing.T) {
 		{name: "higher minimum on the type", code: inStruct(defaultOne, minimumZero, "F Port"+omitEmpty)},
 		{name: "exclusive minimum", code: inStruct(defaultOne, validation+"ExclusiveMinimum=true", "F Count"+omitEmpty)},
 		{name: "enum without 0", code: inStruct(defaultOne, validation+"Enum=1;10", "F Count"+omitEmpty)},
+		{
+			name: "rule against false on the struct",
+			code: lines(validation+`XValidation:rule="self.f"`, inStruct(defaultTrue, "F bool"+omitEmpty)),
+		},
 		{name: "rule against false", code: inStruct(defaultTrue, validation+"XValidation:rule=self", "F bool"+omitEmpty)},
 
 		{name: "field that is commented out", code: inStruct(minimumZero, "// F int"+omitEmpty)},

@@ -5,43 +5,49 @@ package roundtrip
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/celrule"
 )
 
 // A field is one property of a JSON object. The object may have no value for it.
 type field struct {
-	object      map[string]any
-	objectRules apiextensionsv1.ValidationRules
-	name        string
-	path        string // without list indexes and map keys
-	schema      apiextensionsv1.JSONSchemaProps
+	object     map[string]any
+	outerRules apiextensionsv1.ValidationRules // of all enclosing objects and lists
+	name       string
+	path       string // without list indexes and map keys
+	schema     apiextensionsv1.JSONSchemaProps
 }
 
 // eachField calls visit for each property of each object in value, which is at path. It descends
 // into a property after the call, so it also enters a value that visit has set.
 func eachField(value any, schema *apiextensionsv1.JSONSchemaProps, path string, visit func(field)) {
+	visitWithRules := func(f field) {
+		f.outerRules = append(f.outerRules, schema.XValidations...)
+		visit(f)
+	}
+
 	switch value := value.(type) {
 	case []any:
 		if schema.Items != nil && schema.Items.Schema != nil {
 			for _, item := range value {
-				eachField(item, schema.Items.Schema, path, visit)
+				eachField(item, schema.Items.Schema, path, visitWithRules)
 			}
 		}
 
 	case map[string]any:
 		for name, property := range schema.Properties {
 			fieldPath := strings.TrimPrefix(path+"."+name, ".")
-			visit(field{object: value, objectRules: schema.XValidations, name: name, path: fieldPath, schema: property})
-			eachField(value[name], &property, fieldPath, visit)
+			visitWithRules(field{object: value, name: name, path: fieldPath, schema: property})
+			eachField(value[name], &property, fieldPath, visitWithRules)
 		}
 		if entries := schema.AdditionalProperties; entries != nil && entries.Schema != nil {
 			for _, key := range slices.Sorted(maps.Keys(value)) {
-				eachField(value[key], entries.Schema, path, visit)
+				eachField(value[key], entries.Schema, path, visitWithRules)
 			}
 		}
 	}
@@ -88,20 +94,11 @@ func (f field) mayForbidZero() bool {
 	case s.Not != nil, len(s.AllOf)+len(s.AnyOf)+len(s.OneOf) > 0:
 		return true
 	}
-	return slices.ContainsFunc(s.XValidations, appliesToCreate) || slices.ContainsFunc(f.objectRules, f.isRestrictedBy)
-}
 
-var selectedField = regexp.MustCompile(`\bself\.\w+`)
-
-// isRestrictedBy reports whether a CEL rule of the enclosing object is about this field alone. A
-// rule that relates several fields usually allows false or 0 in some objects.
-func (f field) isRestrictedBy(rule apiextensionsv1.ValidationRule) bool {
-	selected := slices.Compact(selectedField.FindAllString(rule.Rule, -1))
-	return appliesToCreate(rule) && slices.Equal(selected, []string{"self." + f.name})
-}
-
-func appliesToCreate(rule apiextensionsv1.ValidationRule) bool {
-	return !strings.Contains(rule.Rule, "oldSelf")
+	isField := func(path string) bool { return strings.HasSuffix("."+f.path, path) }
+	ownForbids := func(r apiextensionsv1.ValidationRule) bool { return celrule.MayForbidZero(r.Rule) }
+	outerForbids := func(r apiextensionsv1.ValidationRule) bool { return celrule.MayForbidZeroIn(r.Rule, isField) }
+	return slices.ContainsFunc(s.XValidations, ownForbids) || slices.ContainsFunc(f.outerRules, outerForbids)
 }
 
 func isZero(value any) bool { return value == false || value == int64(0) || value == 0.0 }

@@ -83,6 +83,7 @@ func TestZeroThatBecomesTheDefaultIsFound(t *testing.T) {
 		{name: "integer", fields: retries, want: "retries changed from 0 to 3"},
 		{name: "float", fields: "ratio: {type: number, default: 0.5, minimum: 0}", want: "ratio changed from 0 to 0.5"},
 		{name: "enum with 0", fields: "a: {type: integer, default: 1, minimum: 0, enum: [0, 1]}", want: "a changed from 0 to 1"},
+		{name: "upper bound", fields: specWithRule("self.retries <= 10"), want: "spec.retries changed from 0 to 3"},
 		{name: "immutable", fields: specWithRule("self.retries == oldSelf.retries"), want: "spec.retries changed from 0 to 3"},
 		{name: "rule about two fields", fields: specWithRule("self.retries <= self.limit"), want: "spec.retries changed from 0 to 3"},
 		{name: "default only in the other version", fields: "purge: {type: boolean}", otherFields: purge, want: purgeChanged},
@@ -148,6 +149,11 @@ func TestOtherZerosAreNotReported(t *testing.T) {
 		{name: "enum without false", fields: "a: {type: boolean, default: true, enum: [true]}"},
 		{name: "rule on the field", fields: "a: {type: boolean, default: true, x-kubernetes-validations: [{rule: self}]}"},
 		{name: "rule on the parent", fields: specWithRule("self.retries > 0")},
+		{
+			name: "rule on the grandparent",
+			fields: "spec: {type: object, x-kubernetes-validations: [{rule: self.a.purge}]," +
+				"properties: {a: {type: object, properties: {" + purge + "}}}}",
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
