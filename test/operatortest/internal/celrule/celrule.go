@@ -18,8 +18,8 @@ var (
 	// listMacro matches the start of a call such as "self.items.all(".
 	listMacro = regexp.MustCompile(`[\w.]*\.(all|exists|exists_one)\(`)
 
-	// selection captures ".a.b" in self.a.b, or in item.a.b.
-	selection = regexp.MustCompile(`\b[a-zA-Z]\w*((?:\.\w+)+)`)
+	// selection matches a path such as self.a.b or item.a.b.
+	selection = regexp.MustCompile(`\b[a-zA-Z]\w*(\.\w+)+`)
 
 	// boundWithZero matches comparisons such as "self <= 10" and "self.a >= 0".
 	boundWithZero = regexp.MustCompile(`^\s*[\w.]+\s*(<=?\s*[\d.]+|>=\s*0(\.0)?)\s*$`)
@@ -29,15 +29,11 @@ var (
 func MayForbidZero(rule string) bool { return len(restrictions(rule)) > 0 }
 
 // MayForbidZeroIn is like MayForbidZero, for the rule of an enclosing object. isField gets paths
-// such as ".backup.purge". Only a condition about that field alone counts, because one that relates
+// such as "self.a.b". Only a condition about that field alone counts, because one that relates
 // several fields usually allows false or 0 in some objects.
 func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
-		var paths []string
-		for _, match := range selection.FindAllStringSubmatch(listMacro.ReplaceAllString(condition, ""), -1) {
-			paths = append(paths, match[1])
-		}
-		paths = slices.Compact(paths)
+		paths := slices.Compact(selection.FindAllString(listMacro.ReplaceAllString(condition, ""), -1))
 		return len(paths) == 1 && isField(paths[0])
 	})
 }
@@ -54,9 +50,23 @@ func restrictions(rule string) []string {
 		rule = m[2]
 	}
 
-	conditions := []string{rule}
-	if !strings.ContainsAny(rule, "(|?") {
-		conditions = strings.Split(rule, "&&")
+	return slices.DeleteFunc(splitAtAnd(rule), boundWithZero.MatchString)
+}
+
+// splitAtAnd returns the operands of rule if its outermost operator is &&, and otherwise the rule.
+func splitAtAnd(rule string) (operands []string) {
+	depth, start := 0, 0
+	for i, char := range rule {
+		switch {
+		case char == '(':
+			depth++
+		case char == ')':
+			depth--
+		case depth == 0 && (char == '|' || char == '?'):
+			return []string{rule}
+		case depth == 0 && i >= start && strings.HasPrefix(rule[i:], "&&"):
+			operands, start = append(operands, rule[start:i]), i+len("&&")
+		}
 	}
-	return slices.DeleteFunc(conditions, boundWithZero.MatchString)
+	return append(operands, rule[start:])
 }

@@ -28,6 +28,8 @@ func TestRuleOnTheField(t *testing.T) {
 func TestRuleOnAnEnclosingObject(t *testing.T) {
 	isN := func(path string) bool { return strings.HasSuffix(path, ".n") }
 	for rule, want := range map[string]bool{
+		"self.n && size(self.a) > 0":   true,
+		"self.n && self.a || self.b":   false,
 		"self.n > 0":                   true,
 		"self.n > 0 && self.limit > 0": true,
 		"!has(self.a) || self.a.n":     true,

@@ -172,7 +172,7 @@ func (a *authorizer) noteWrite(e auditEvent) {
 func (a *authorizer) noted() []missing.Permission {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(a.refused)), func(p missing.Permission) bool { return a.needed[p] <= 0 })
+	return slices.DeleteFunc(slices.Collect(maps.Keys(a.refused)), a.isExcused)
 }
 
 // ruleField matches one field of an RBAC rule in an API server error, such as Verbs:["get" "list"].

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -36,11 +35,16 @@ func (a *authorizer) noteStatefulSet(e auditEvent) {
 	}
 
 	if owner := metav1.GetControllerOf(child); owner != nil {
-		plural, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
-		for _, namespace := range []string{child.Namespace, ""} { // the owner may be cluster-scoped
-			a.excuse(missing.Permission{Verb: "get", Group: plural.Group, Resource: plural.Resource, Namespace: namespace, Name: owner.Name})
-		}
+		// A reference names neither the owner's resource nor its scope.
+		group := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).Group
+		a.excuse(missing.Permission{Verb: "get", Group: group, Name: owner.Name})
 	}
+}
+
+// isExcused reports whether all requests for p were optional. a.mu must be held.
+func (a *authorizer) isExcused(p missing.Permission) bool {
+	asOwner := missing.Permission{Verb: p.Verb, Group: p.Group, Name: p.Name}
+	return a.needed[p]+a.needed[asOwner] <= 0
 }
 
 // excuse lets one request for p go unreported.

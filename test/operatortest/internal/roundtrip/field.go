@@ -17,17 +17,22 @@ import (
 // A field is one property of a JSON object. The object may have no value for it.
 type field struct {
 	object     map[string]any
-	outerRules apiextensionsv1.ValidationRules // of all enclosing objects and lists
+	outerRules []outerRule
 	name       string
 	path       string // without list indexes and map keys
 	schema     apiextensionsv1.JSONSchemaProps
 }
 
+// An outerRule is a CEL rule of the object or list at path, which encloses a field.
+type outerRule struct{ rule, path string }
+
 // eachField calls visit for each property of each object in value, which is at path. It descends
 // into a property after the call, so it also enters a value that visit has set.
 func eachField(value any, schema *apiextensionsv1.JSONSchemaProps, path string, visit func(field)) {
 	visitWithRules := func(f field) {
-		f.outerRules = append(f.outerRules, schema.XValidations...)
+		for _, validation := range schema.XValidations {
+			f.outerRules = append(f.outerRules, outerRule{rule: validation.Rule, path: path})
+		}
 		visit(f)
 	}
 
@@ -95,10 +100,18 @@ func (f field) mayForbidZero() bool {
 		return true
 	}
 
-	isField := func(path string) bool { return strings.HasSuffix("."+f.path, path) }
 	ownForbids := func(r apiextensionsv1.ValidationRule) bool { return celrule.MayForbidZero(r.Rule) }
-	outerForbids := func(r apiextensionsv1.ValidationRule) bool { return celrule.MayForbidZeroIn(r.Rule, isField) }
-	return slices.ContainsFunc(s.XValidations, ownForbids) || slices.ContainsFunc(f.outerRules, outerForbids)
+	return slices.ContainsFunc(s.XValidations, ownForbids) || slices.ContainsFunc(f.outerRules, f.isRestrictedBy)
+}
+
+func (f field) isRestrictedBy(outer outerRule) bool {
+	return celrule.MayForbidZeroIn(outer.rule, func(selected string) bool {
+		variable, below, _ := strings.Cut(selected, ".")
+		if variable != "self" { // an item of some list
+			return strings.HasSuffix(f.path, "."+below)
+		}
+		return f.path == strings.TrimPrefix(outer.path+"."+below, ".")
+	})
 }
 
 func isZero(value any) bool { return value == false || value == int64(0) || value == 0.0 }

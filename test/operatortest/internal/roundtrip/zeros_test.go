@@ -88,6 +88,12 @@ func TestZeroThatBecomesTheDefaultIsFound(t *testing.T) {
 		{name: "rule about two fields", fields: specWithRule("self.retries <= self.limit"), want: "spec.retries changed from 0 to 3"},
 		{name: "default only in the other version", fields: "purge: {type: boolean}", otherFields: purge, want: purgeChanged},
 		{
+			name: "rule about another field of the same name",
+			fields: "spec: {type: object, x-kubernetes-validations: [{rule: self.purge}]," +
+				"properties: {a: {type: object, properties: {" + purge + "}}}}",
+			want: "spec.a." + purgeChanged,
+		},
+		{
 			name:   "in a list",
 			fields: "list: {type: array, items: {type: object, properties: {" + purge + "}}}",
 			want:   "list." + purgeChanged,
