@@ -79,10 +79,11 @@ func TestHintAboutAMapComesFirst(t *testing.T) {
 		"if you build it from a Go map, sort it"
 	tests := map[string]struct {
 		setup        func(ctrl.Manager) error
+		stepFails    bool
 		wantLine     string
 		wantFindings int
 	}{
-		"a run without a fault fails": {setup: reversesEnv(always, always), wantLine: hint},
+		"a run without a fault fails": {setup: reversesEnv(always, 1), stepFails: true, wantLine: hint},
 		"a plan fails":                {setup: reversesEnv(always, 1), wantLine: hint, wantFindings: 1},
 		"reordered once on purpose":   {setup: reversesEnv(2, 1)},
 	}
@@ -91,6 +92,10 @@ func TestHintAboutAMapComesFirst(t *testing.T) {
 			t.Parallel()
 			scenario := newAppScenario(tc.setup)
 			scenario.Plans = 1
+			if tc.stepFails {
+				fail := func(context.Context, client.Client) error { return errors.New("not ready") }
+				scenario.Steps = append(scenario.Steps, fail)
+			}
 
 			failure := failureOf(t, scenario)
 
