@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -25,7 +26,7 @@ func (a *authorizer) noteConflict(e auditEvent) {
 }
 
 // noteStatefulSet excuses the get of an owner before the creation of a StatefulSet that owns PVCs.
-func (a *authorizer) noteStatefulSet(e auditEvent) {
+func (a *authorizer) noteStatefulSet(e auditEvent, mapper meta.RESTMapper) {
 	if e.ObjectRef.Resource != "statefulsets" || !bytes.Contains(e.RequestObject, []byte(`"whenDeleted":"Delete"`)) {
 		return
 	}
@@ -33,19 +34,26 @@ func (a *authorizer) noteStatefulSet(e auditEvent) {
 	if child == nil || child.UID != "" { // only an update has a UID
 		return
 	}
-
-	if owner := metav1.GetControllerOf(child); owner != nil {
-		// A reference names neither the owner's resource nor its scope.
-		group := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).Group
-		a.excuse(missing.Permission{Verb: "get", Group: group, Name: owner.Name})
+	owner := metav1.GetControllerOf(child)
+	if owner == nil {
+		return
 	}
+
+	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
+	mapping, err := mapper.RESTMapping(kind.GroupKind(), kind.Version)
+	if err != nil {
+		return // in doubt, the get is reported
+	}
+
+	get := missing.Permission{Verb: "get", Group: kind.Group, Resource: mapping.Resource.Resource, Name: owner.Name}
+	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
+		get.Namespace = e.ObjectRef.Namespace
+	}
+	a.excuse(get)
 }
 
 // isExcused reports whether all requests for p were optional. a.mu must be held.
-func (a *authorizer) isExcused(p missing.Permission) bool {
-	asOwner := missing.Permission{Verb: p.Verb, Group: p.Group, Name: p.Name}
-	return a.needed[p]+a.needed[asOwner] <= 0
-}
+func (a *authorizer) isExcused(p missing.Permission) bool { return a.needed[p] <= 0 }
 
 // excuse lets one request for p go unreported.
 func (a *authorizer) excuse(p missing.Permission) {

@@ -5,9 +5,13 @@ package rehearsal
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
@@ -51,22 +55,73 @@ spec:
     metadata: {labels: {app: db}}
     spec: {containers: [{name: db, image: db}]}`
 
-// Package keep creates a StatefulSet even if it may not get the owner.
+// Package keep creates a StatefulSet even if it may not get the owner. Only that get is excused.
 func TestGetOfAStatefulSetsOwnerIsNotMissing(t *testing.T) {
+	ctx := t.Context()
+	rendered := replaceOnce(t, renderExample(t), "  - deployments\n", "  - deployments\n  - statefulsets\n")
+	rehearsal := startExample(t, rendered)
+	defer func() { _ = rehearsal.Stop() }() // it reports the last gets
+	owner := unreconciledOwner(t, rehearsal)
+	asOperator := newOperatorClient(t, rehearsal)
+
+	harness.Must(t, applyStatefulSet(t, asOperator, owner))
+	rehearsal.flushAuditLog()
+	expect.Equal(t, "missing permissions after the creation", len(rehearsal.authorizer.noted()), 0)
+
+	harness.Must(t, client.IgnoreNotFound(asOperator.Get(ctx, client.ObjectKeyFromObject(owner), &corev1.LimitRange{})))
+	expect.Equal(t, "missing permissions after a get of another kind", len(rehearsal.authorizer.noted()), 1)
+
+	elsewhere := client.ObjectKey{Namespace: "other", Name: owner.GetName()}
+	harness.Must(t, client.IgnoreNotFound(asOperator.Get(ctx, elsewhere, &corev1.ConfigMap{})))
+	expect.Equal(t, "missing permissions after a get in another namespace", len(rehearsal.authorizer.noted()), 2)
+}
+
+// The get is also excused if admission control then rejects the StatefulSet.
+func TestGetBeforeAForbiddenStatefulSetIsNotMissing(t *testing.T) {
 	rendered := replaceOnce(t, renderExample(t), "  - deployments\n", "  - deployments\n  - statefulsets\n")
 	rehearsal := startExample(t, rendered)
 	defer func() { expect.ErrorIs(t, "Stop", rehearsal.Stop(), nil) }()
 	owner := unreconciledOwner(t, rehearsal)
-	child, kind := &unstructured.Unstructured{}, &unstructured.UnstructuredList{}
-	harness.Must(t, yaml.Unmarshal([]byte(statefulSetThatOwnsPVCs), child))
-	kind.SetGroupVersionKind(child.GroupVersionKind().GroupVersion().WithKind("StatefulSetList"))
-	set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{kind}}
+	forbidStatefulSets(t, rehearsal)
 
-	err := set.Apply(t.Context(), newOperatorClient(t, rehearsal), owner, keep.With(child, keep.Replace))
+	err := applyStatefulSet(t, newOperatorClient(t, rehearsal), owner)
 
-	harness.Must(t, err)
+	expect.Contains(t, "error of Apply", fmt.Sprint(err), "quota")
 	rehearsal.flushAuditLog()
 	expect.Equal(t, "missing permissions", len(rehearsal.authorizer.noted()), 0)
+}
+
+// forbidStatefulSets creates a quota of zero, and waits until the server enforces it.
+func forbidStatefulSets(t *testing.T, rehearsal *Rehearsal) {
+	none := corev1.ResourceList{"count/statefulsets.apps": resource.MustParse("0")}
+	quota := &corev1.ResourceQuota{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "none"},
+		Spec:       corev1.ResourceQuotaSpec{Hard: none},
+	}
+	harness.Must(t, rehearsal.admin.Create(t.Context(), quota))
+	patch := client.MergeFrom(quota.DeepCopy())
+	quota.Status = corev1.ResourceQuotaStatus{Hard: none, Used: none}
+	harness.Must(t, rehearsal.admin.Status().Patch(t.Context(), quota, patch))
+
+	harness.Must(t, rehearsal.Wait(t.Context(), func(ctx context.Context) error {
+		if err := rehearsal.admin.Create(ctx, newStatefulSet(t), client.DryRunAll); !apierrors.IsForbidden(err) {
+			return errors.Join(errors.New("the quota is not enforced"), err)
+		}
+		return nil
+	}))
+}
+
+func newStatefulSet(t *testing.T) *unstructured.Unstructured {
+	statefulSet := &unstructured.Unstructured{}
+	harness.Must(t, yaml.Unmarshal([]byte(statefulSetThatOwnsPVCs), statefulSet))
+	return statefulSet
+}
+
+func applyStatefulSet(t *testing.T, c client.Client, owner client.Object) error {
+	child, kind := newStatefulSet(t), &unstructured.UnstructuredList{}
+	kind.SetGroupVersionKind(child.GroupVersionKind().GroupVersion().WithKind("StatefulSetList"))
+	set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{kind}}
+	return set.Apply(t.Context(), c, owner, keep.With(child, keep.Replace))
 }
 
 // unreconciledOwner stops the operator, whose cache could send get requests too. It then creates a
