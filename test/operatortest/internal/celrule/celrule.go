@@ -12,30 +12,44 @@ import (
 )
 
 var (
-	// guard matches a leading "!has(self.a) || ", and captures self.a and the rest of the rule.
-	guard = regexp.MustCompile(`^\s*!has\(([\w.]+)\)\s*\|\|(.*)$`)
+	// guards match the ways to keep a condition from reading an absent field. Each captures the
+	// field and the condition.
+	guards = []*regexp.Regexp{
+		regexp.MustCompile(`^!has\(([\w.]+)\) ?\|\|(.*)$`),
+		regexp.MustCompile(`^!has\(([\w.]+)\) ?\? ?true ?:(.*)$`),
+		regexp.MustCompile(`^has\(([\w.]+)\) ?\?(.*): ?true$`),
+	}
 
-	// listMacro matches the start of a call such as "self.items.all(".
-	listMacro = regexp.MustCompile(`[\w.]*\.(all|exists|exists_one)\(`)
-
-	// selection matches a path such as self.a.b or item.a.b.
+	// selection matches a path such as self.a.b.
 	selection = regexp.MustCompile(`\b[a-zA-Z]\w*(\.\w+)+`)
 
-	// boundWithZero matches comparisons such as "self <= 10" and "self.a >= 0".
-	boundWithZero = regexp.MustCompile(`^\s*[\w.]+\s*(<=?\s*[\d.]+|>=\s*0(\.0)?)\s*$`)
+	// allowsZero matches conditions such as "self <= 10", "self.a >= 0" and "has(self.a)".
+	allowsZero = regexp.MustCompile(`^([\w.]+ ?(<=? ?[\d.]+|>= ?0(\.0)?)|has\([\w.]+\))$`)
 )
 
 // MayForbidZero reports whether a rule on a Boolean or a number may forbid false or 0.
 func MayForbidZero(rule string) bool { return len(restrictions(rule)) > 0 }
 
 // MayForbidZeroIn is like MayForbidZero, for the rule of an enclosing object. isField gets paths
-// such as "self.a.b". Only a condition about that field alone counts, because one that relates
-// several fields usually allows false or 0 in some objects.
+// such as "self.a.b", without list indexes and map keys. Only a condition about that field alone
+// counts, because one that relates several fields usually allows false or 0 in some objects.
 func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
-		paths := slices.Compact(selection.FindAllString(listMacro.ReplaceAllString(condition, ""), -1))
-		return len(paths) == 1 && isField(paths[0])
+		path, ok := onlyField(condition)
+		return ok && isField(path)
 	})
+}
+
+// onlyField returns the path of a field if condition reads only that field and what encloses it.
+func onlyField(condition string) (string, bool) {
+	paths := selection.FindAllString(condition, -1)
+	if len(paths) == 0 {
+		return "", false
+	}
+
+	innermost := slices.Max(paths) // a path sorts after those that enclose it
+	isOther := func(path string) bool { return !strings.HasPrefix(innermost+".", path+".") }
+	return innermost, !slices.ContainsFunc(paths, isOther)
 }
 
 // restrictions returns the conditions of a rule that a new object must all meet, except for those
@@ -44,29 +58,41 @@ func restrictions(rule string) []string {
 	if strings.Contains(rule, "oldSelf") {
 		return nil // such a rule only restricts updates
 	}
-
-	// Drop the tests that only keep the rest of the rule from reading an absent field.
-	for m := guard.FindStringSubmatch(rule); m != nil && strings.Contains(m[2], m[1]); m = guard.FindStringSubmatch(rule) {
-		rule = m[2]
-	}
-
-	return slices.DeleteFunc(splitAtAnd(rule), boundWithZero.MatchString)
+	return slices.DeleteFunc(conditions(normalize(rule)), allowsZero.MatchString)
 }
 
-// splitAtAnd returns the operands of rule if its outermost operator is &&, and otherwise the rule.
-func splitAtAnd(rule string) (operands []string) {
-	depth, start := 0, 0
-	for i, char := range rule {
-		switch {
-		case char == '(':
-			depth++
-		case char == ')':
-			depth--
-		case depth == 0 && (char == '|' || char == '?'):
-			return []string{rule}
-		case depth == 0 && i >= start && strings.HasPrefix(rule[i:], "&&"):
-			operands, start = append(operands, rule[start:i]), i+len("&&")
+// conditions splits an expression into parts that must all be true, and drops their guards.
+func conditions(expression string) []string {
+	expression = strings.TrimSpace(expression)
+	for _, guard := range guards {
+		if m := guard.FindStringSubmatch(expression); m != nil && strings.Contains(m[2], m[1]) {
+			return conditions(m[2])
 		}
 	}
-	return append(operands, rule[start:])
+
+	outer := blankParentheses(expression)
+	if strings.ReplaceAll(outer, " ", "") == "()" {
+		return conditions(expression[1 : len(expression)-1])
+	}
+	if i := strings.Index(outer, "&&"); i >= 0 && !strings.ContainsAny(outer, "|?") {
+		return append(conditions(expression[:i]), conditions(expression[i+len("&&"):])...)
+	}
+	return []string{expression}
+}
+
+// blankParentheses replaces each byte between parentheses with a space.
+func blankParentheses(expression string) string {
+	text, depth := []byte(expression), 0
+	for i, char := range text {
+		if char == ')' {
+			depth--
+		}
+		if depth > 0 {
+			text[i] = ' '
+		}
+		if char == '(' {
+			depth++
+		}
+	}
+	return string(text)
 }

@@ -45,3 +45,42 @@ func TestRuleOnAnEnclosingObject(t *testing.T) {
 		expect.Equal(t, rule, MayForbidZeroIn(rule, isN), want)
 	}
 }
+
+// A condition counts for the field that it reads, however the rule reaches that field. Here, the
+// field is n in the object, list or map a.
+func TestRuleOnANestedField(t *testing.T) {
+	tests := []struct {
+		name, rule string
+		want       bool
+	}{
+		{name: "two conditions for each item", rule: "self.a.all(i, i.n > 0 && i.name != '')", want: true},
+		{name: "map", rule: "self.a.all(k, self.a[k].n > 0)", want: true},
+		{name: "key and value", rule: "self.a.all(k, v, v.n > 0)", want: true},
+		{name: "nested lists", rule: "self.all(i, i.a.all(j, j.n > 0))", want: true},
+		{name: "variable used twice", rule: "self.b.all(i, i.n > 0) && self.a.all(i, i.n > 0)", want: true},
+		{name: "no item with 0", rule: "!self.a.exists(i, i.n == 0)", want: true},
+		{name: "empty list", rule: "self.a.size() == 0 || self.a.all(i, i.n > 0)", want: true},
+		{name: "conditional", rule: "has(self.a) ? self.a.n > 0 && self.a.b > 0 : true", want: true},
+		{name: "negated conditional", rule: "!has(self.a) ? true : self.a.n > 0 && self.a.b > 0", want: true},
+		{name: "optional", rule: "self.?a.n.orValue(1) > 0", want: true},
+		{name: "parentheses", rule: "!has(self.a) || (self.a.n > 0 && self.a.b > 0)", want: true},
+		{name: "two guards", rule: "(!has(self.a) || self.a.n > 0) && (!has(self.b) || self.b > 0)", want: true},
+		{name: "parenthesis in a string", rule: "self.s.matches('^[^(]*$') && self.a.n > 0", want: true},
+		{name: "several lines", rule: "!has(self.a) ||\n  self.a.n > 0\n", want: true},
+
+		{name: "required", rule: "has(self.a.n) && self.a.n <= self.limit"},
+		{name: "another list", rule: "self.b.all(i, i.n > 0)"},
+		{name: "upper bound for each item", rule: "self.a.all(i, i.n <= 10)"},
+		{name: "conditional upper bound", rule: "has(self.a) ? self.a.n <= 10 : true"},
+		{name: "optional upper bound", rule: "self.?a.n.orValue(1) <= 10"},
+		{name: "alternatives in parentheses", rule: "(self.a.n && self.b) || (self.c && self.d)"},
+		{name: "path in a string", rule: "self != 'self.a.n'"},
+		{name: "incomplete", rule: "(self.b &&"},
+		{name: "empty"},
+	}
+	for _, test := range tests {
+		got := MayForbidZeroIn(test.rule, func(path string) bool { return path == "self.a.n" })
+
+		expect.Equal(t, test.name, got, test.want)
+	}
+}

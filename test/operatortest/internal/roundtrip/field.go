@@ -107,7 +107,7 @@ func (f field) mayForbidZero() bool {
 func (f field) isRestrictedBy(outer outerRule) bool {
 	return celrule.MayForbidZeroIn(outer.rule, func(selected string) bool {
 		variable, below, _ := strings.Cut(selected, ".")
-		if variable != "self" { // an item of some list
+		if variable != "self" { // an item of a computed list
 			return strings.HasSuffix(f.path, "."+below)
 		}
 		return f.path == strings.TrimPrefix(outer.path+"."+below, ".")

@@ -86,6 +86,7 @@ func TestZeroThatBecomesTheDefaultIsFound(t *testing.T) {
 		{name: "upper bound", fields: specWithRule("self.retries <= 10"), want: "spec.retries changed from 0 to 3"},
 		{name: "immutable", fields: specWithRule("self.retries == oldSelf.retries"), want: "spec.retries changed from 0 to 3"},
 		{name: "rule about two fields", fields: specWithRule("self.retries <= self.limit"), want: "spec.retries changed from 0 to 3"},
+		{name: "rule about a list", fields: specWithRule("'self.a.all(i, i.retries > 0)'"), want: "spec.retries changed from 0 to 3"},
 		{name: "default only in the other version", fields: "purge: {type: boolean}", otherFields: purge, want: purgeChanged},
 		{
 			name: "rule about another field of the same name",
@@ -155,6 +156,11 @@ func TestOtherZerosAreNotReported(t *testing.T) {
 		{name: "enum without false", fields: "a: {type: boolean, default: true, enum: [true]}"},
 		{name: "rule on the field", fields: "a: {type: boolean, default: true, x-kubernetes-validations: [{rule: self}]}"},
 		{name: "rule on the parent", fields: specWithRule("self.retries > 0")},
+		{
+			name: "rule on the list",
+			fields: "list: {type: array, x-kubernetes-validations: [{rule: 'self.all(i, i.purge && i.ready)'}]," +
+				"items: {type: object, properties: {" + purge + "}}}",
+		},
 		{
 			name: "rule on the grandparent",
 			fields: "spec: {type: object, x-kubernetes-validations: [{rule: self.a.purge}]," +
