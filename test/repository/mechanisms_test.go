@@ -50,13 +50,13 @@ var otherKeys = map[string]string{
 	"recovery.contextKey":            "It lets a source report a recovered panic to its controller.",
 	"shards.cacheOnlyKey":            "It limits a Get to the shard's own cache, even if another shard has the object.",
 	"shards.handlerKey":              "It tells a shard which watch has called the map function that is reading an object.",
-	"sources.setupKey":               "It marks the watches of a controller's setup. Only they wait for a wrapper's new cache.",
+	"sources.setupKey":               "It marks a controller's initial watches, which survive if a wrapper replaces its cache.",
 }
 
 // statefulVariables are the package variables that hold state, apart from Prometheus collectors.
 var statefulVariables = map[string]string{
 	"controller/keep.cleanUps": "It lists the objects whose cleanup function is running. That function takes no context.",
-	"controller/keep.inUse":    "It remembers between reconciles which Secret a finalizer uses. An annotation could restart pods.",
+	"controller/keep.inUse":    "It remembers which Secret a finalizer uses. Storing that in an annotation could restart pods.",
 	"controller/keep.messages": "It remembers status writes between reconciles, to limit those that change only a message.",
 	"internal/writes.contexts": "It maps workers to their reconciles, so that the debug page sees writes with context.TODO().",
 	"internal/writes.bound":    "It counts the entries of writes.contexts, so that a write can skip the lookup if there are none.",
@@ -160,7 +160,7 @@ func compareWithList(t *testing.T, what string, found []string, listed map[strin
 
 	for name := range listed {
 		if !slices.Contains(found, name) {
-			t.Errorf("%s is no %s any more: remove it from this test's list", name, what)
+			t.Errorf("%s is no longer a %s: remove it from this test's list", name, what)
 		}
 	}
 }

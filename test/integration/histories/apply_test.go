@@ -22,7 +22,7 @@ var (
 
 // A history is a random sequence of writes of one child. After each Apply in a history:
 //
-//   - Apply has succeeded without deleting the child, if an Update would have (checkOutcome).
+//   - If an Update would have worked, Apply has succeeded without deleting the child (checkOutcome).
 //   - The child equals what Create would give (checkFields).
 //   - Repeating the Apply writes nothing (checkRepetition).
 //
@@ -48,11 +48,10 @@ func TestApplyDoesWhatCreateAndUpdateWould(t *testing.T) {
 // with the same symptom, and reports that unless accepted_test.go lists it.
 func checkKind(t *testing.T, k *kind, random *rand.Rand) {
 	f := newFixture(t.Context())
-	isValid := func(h history, c choices) bool { return f.dryRunCreate(h, c) != nil }
 	seen := seenSymptoms{}
 
 	for range historyCount(k) {
-		h := k.generate(random, isValid)
+		h := k.generate(random, f.isValid)
 		found := f.run(h)
 
 		for _, symptom := range sortedKeys(found) {
@@ -62,6 +61,8 @@ func checkKind(t *testing.T, k *kind, random *rand.Rand) {
 
 			smallest, detail := f.shrink(h, symptom, found[symptom])
 			seen.add(h, symptom)
+
+			// Its other symptoms need not be shrunk again.
 			for related := range f.run(smallest) {
 				seen.add(smallest, related)
 			}
@@ -88,7 +89,8 @@ type seenSymptoms map[string]bool
 
 func (s seenSymptoms) add(h history, symptom string) { s[h.scenario()+symptom] = true }
 
-// has reports whether the symptom was seen in the scenario of h, or in a history that only applies.
+// has reports whether the symptom was seen in the scenario of h, or in a history whose steps
+// are all calls of Apply.
 func (s seenSymptoms) has(h history, symptom string) bool {
 	return s[h.scenario()+symptom] || s[symptom]
 }

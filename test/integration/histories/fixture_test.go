@@ -86,6 +86,9 @@ func (f *fixture) dryRunCreate(h history, desired choices) object {
 	return f.creations[key]
 }
 
+// isValid reports whether the server would create the object.
+func (f *fixture) isValid(h history, desired choices) bool { return f.dryRunCreate(h, desired) != nil }
+
 // createOrUpdate writes the child without package keep. It creates the child if stored is nil, and
 // otherwise updates the fields in which from and to differ. It returns nil if the server refuses.
 func (f *fixture) createOrUpdate(c client.Client, h history, stored object, from, to choices) object {

@@ -19,10 +19,10 @@ func failureMessage(h history, symptom, detail string) string {
 // that are left in the shrunk history.
 func (h history) cause(symptom string) string {
 	differs := strings.HasPrefix(symptom, "differs:")
-	namesItsCause := strings.Contains(symptom, ": an ") // "an empty object", "an old release's fields"
+	namesItsCause := strings.Contains(symptom, "an empty object") || strings.Contains(symptom, "an old release's fields")
 
 	switch {
-	case h.scenario() == "rollback ":
+	case differs && h.scenario() == "rollback ":
 		return "after a rollback"
 	case differs && len(h.steps) == 1 && len(h.variedFields()) == 0:
 		return "differs: " + h.Kind + " as created"

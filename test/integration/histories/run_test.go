@@ -26,7 +26,7 @@ type failures map[string]string
 func (f *fixture) run(h history) failures {
 	// Do all dry runs first, while no child occupies a node port.
 	for _, s := range h.steps {
-		if f.dryRunCreate(h, s.choices) == nil {
+		if !f.isValid(h, s.choices) {
 			return nil
 		}
 	}
@@ -46,7 +46,7 @@ type historyRun struct {
 	*fixture
 	history    history
 	current    choices // what was last written
-	beforeEdit object  // the operator's manifest, once a person has edited the child
+	beforeEdit object  // the operator's manifest before a person's edit; nil without an edit
 	failures   failures
 }
 
@@ -63,8 +63,8 @@ func (r *historyRun) runStep(i int) bool {
 	}
 }
 
-// isUndoneByNextStep reports whether step i lies between two writes of the same manifest. Only such
-// an edit is tested, and shrinking can produce others.
+// isUndoneByNextStep reports whether step i lies between two writes of the same manifest. Shrinking
+// can produce other edits, which are not tested.
 func (r *historyRun) isUndoneByNextStep(i int) bool {
 	steps := r.history.steps
 	return i > 0 && i+1 < len(steps) && maps.Equal(r.current, steps[i+1].choices)
@@ -101,7 +101,8 @@ func (r *historyRun) applyAndCheck(desired choices) bool {
 	after := r.stored(r.history)
 	r.checkOutcome(before, after, err, updateWorks)
 	if err != nil {
-		return r.beforeEdit == nil && after != nil // the next step may undo the rejected change
+		// The next step may undo the rejected change, if the child exists and nobody has edited it.
+		return r.beforeEdit == nil && after != nil
 	}
 
 	r.current = desired
@@ -146,7 +147,7 @@ func (r *historyRun) checkFields(want, got object, updateWorks bool) bool {
 	wrongFields := differences(r.history, want, got, r.beforeEdit)
 	for field, detail := range wrongFields {
 		if slices.ContainsFunc(got.GetManagedFields(), isOldRelease) {
-			field = "an old release's fields" // one symptom, whichever fields it has left
+			field = "an old release's fields" // they all count as one symptom
 		}
 		if !updateWorks {
 			detail += "; Update does no better"
