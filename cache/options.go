@@ -212,5 +212,5 @@ type Config struct {
 // which few programs read. Updates with such objects do not change the managedFields on the server.
 //
 // Code that reads managedFields from the cache finds none, so it cannot extract an apply
-// configuration.
+// configuration. Like any transform, it also turns off the skipping of unchanged writes of its kind.
 func TransformStripManagedFields() toolscache.TransformFunc { return listwatch.StripManagedFields }
