@@ -59,6 +59,7 @@ func TestRuleOnANestedField(t *testing.T) {
 		{name: "nested lists", rule: "self.all(i, i.a.all(j, j.n > 0))", want: true},
 		{name: "variable used twice", rule: "self.b.all(i, i.n > 0) && self.a.all(i, i.n > 0)", want: true},
 		{name: "no item with 0", rule: "!self.a.exists(i, i.n == 0)", want: true},
+		{name: "empty selection", rule: "self.a.filter(i, i.n < 1).size() == 0", want: true},
 		{name: "empty list", rule: "self.a.size() == 0 || self.a.all(i, i.n > 0)", want: true},
 		{name: "conditional", rule: "has(self.a) ? self.a.n > 0 && self.a.b > 0 : true", want: true},
 		{name: "negated conditional", rule: "!has(self.a) ? true : self.a.n > 0 && self.a.b > 0", want: true},
