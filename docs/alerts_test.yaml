@@ -78,3 +78,16 @@ tests:
   - {expr: *firing, eval_time: 12m, exp_samples: []}
   - {expr: *firing, eval_time: 16m, exp_samples: &down [{labels: '{alertname="OperatorIsDown",job="down"}', value: 1}]}
   - {expr: *firing, eval_time: 180m, exp_samples: *down}
+
+- name: a single lost event is reported until the operator restarts, and a panic that loses none is not
+  interval: 1m
+  input_series:
+  # A series starts with the first panic, so it never shows an increase.
+  - {series: 'wherry_contained_faults_total{job="lost",controller="a",fault="handler_panic"}', values: _x10 1+0x170 stale}
+  - {series: 'wherry_contained_faults_total{job="passed",controller="a",fault="predicate_panic"}', values: 1+1x190}
+  - {series: 'wherry_contained_faults_total{job="delayed",controller="a",fault="rate_limiter"}', values: 1+1x190}
+  promql_expr_test:
+  - {expr: *firing, eval_time: 5m, exp_samples: []}
+  - {expr: *firing, eval_time: 11m, exp_samples: &lost [{labels: '{alertname="OperatorLostEvents",job="lost"}', value: 1}]}
+  - {expr: *firing, eval_time: 180m, exp_samples: *lost}
+  - {expr: *firing, eval_time: 185m, exp_samples: []}

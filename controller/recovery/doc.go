@@ -9,4 +9,5 @@
 // Every fault is counted in wherry_contained_faults_total. Only the first one
 // of each kind in each controller is logged, with the controller and the key,
 // so that a fault that occurs for every object does not flood the log.
+// A panic is logged with its stack, and so is the first one at each further place.
 package recovery
