@@ -5,8 +5,8 @@
 // one in the spec, and updates the status. It is the longest example of a controller with Wherry.
 //
 // Most controllers must remember their own writes ("expectations"), because their cache may not contain them yet. This one does
-// not: reads of the client include its own writes. That is the default, and RequireReadYourWrites checks that
-// a manager's options keep it.
+// not: reads of the client include its own writes. That is the default. A program that embeds the
+// reconciler can call RequireReadYourWrites to check that its manager's options keep it.
 //
 // # Differences from the controller of Kubernetes
 //
