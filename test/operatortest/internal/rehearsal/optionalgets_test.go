@@ -91,6 +91,62 @@ func TestGetBeforeAForbiddenStatefulSetIsNotMissing(t *testing.T) {
 	expect.Equal(t, "missing permissions", len(rehearsal.authorizer.noted()), 0)
 }
 
+// A StatefulSet must not excuse a get of the owner that the reconciler itself has sent.
+func TestReconcilersOwnGetOfTheOwnerIsMissing(t *testing.T) {
+	for name, rules := range map[string][]keep.Rule{"without Replace": nil, "with Replace": {keep.Replace}} {
+		t.Run(name, func(t *testing.T) {
+			rehearsal := startExample(t, replaceOnce(t, renderExample(t), "  - deployments\n", "  - deployments\n  - statefulsets\n"))
+			owner := unreconciledOwner(t, rehearsal)
+			asOperator := newOperatorClient(t, rehearsal)
+
+			getErr := asOperator.Get(t.Context(), client.ObjectKeyFromObject(owner), owner)
+			applyErr := applyStatefulSetWith(t, asOperator, owner, rules...)
+			stopErr := rehearsal.Stop()
+
+			harness.Must(t, getErr, applyErr)
+			expect.Contains(t, "error of Stop", fmt.Sprint(stopErr), "resources=configmaps,verbs=get")
+		})
+	}
+}
+
+// Package keep prunes data whichever verbs the role has for the owner, so its read of the owner
+// must not fail a test. The reconciler's own list by name still does.
+func TestReadOfTheOwnerBeforePruningIsNotMissing(t *testing.T) {
+	tests := map[string]struct {
+		verbs            string
+		wantAfterOwnList int
+	}{
+		"only get":            {verbs: "get", wantAfterOwnList: 1},
+		"only list and watch": {verbs: "list, watch"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			ctx := t.Context()
+			const deploymentRule = "- apiGroups:\n  - apps\n"
+			rules := "- {apiGroups: [apps], resources: [statefulsets], verbs: [" + test.verbs + "]}\n" +
+				"- {apiGroups: [''], resources: [secrets], verbs: [list, delete]}\n"
+			rehearsal := startExample(t, replaceOnce(t, renderExample(t), deploymentRule, rules+deploymentRule))
+			defer func() { _ = rehearsal.Stop() }() // it reports the last list
+			harness.Must(t, rehearsal.StopOperator())
+			owner := newStatefulSet(t)
+			harness.Must(t, rehearsal.admin.Create(ctx, owner))
+			child := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "child"}}
+			set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+			harness.Must(t, set.Apply(ctx, rehearsal.admin, owner, child))
+			asOperator := newOperatorClient(t, rehearsal)
+
+			harness.Must(t, set.Apply(ctx, asOperator, owner))
+			getErr := rehearsal.admin.Get(ctx, client.ObjectKeyFromObject(child), child)
+			expect.Equal(t, "the child is gone", apierrors.IsNotFound(getErr), true)
+			expect.Equal(t, "missing permissions after the pruning", len(rehearsal.authorizer.noted()), 0)
+
+			owners := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "apps/v1", "kind": "StatefulSetList"}}
+			harness.Must(t, asOperator.List(ctx, owners, client.InNamespace("default"), client.MatchingFields{"metadata.name": "db"}))
+			expect.Equal(t, "missing permissions after a plain list", len(rehearsal.authorizer.noted()), test.wantAfterOwnList)
+		})
+	}
+}
+
 // forbidStatefulSets creates a quota of zero, and waits until the server enforces it.
 func forbidStatefulSets(t *testing.T, rehearsal *Rehearsal) {
 	none := corev1.ResourceList{"count/statefulsets.apps": resource.MustParse("0")}
@@ -118,10 +174,14 @@ func newStatefulSet(t *testing.T) *unstructured.Unstructured {
 }
 
 func applyStatefulSet(t *testing.T, c client.Client, owner client.Object) error {
+	return applyStatefulSetWith(t, c, owner, keep.Replace)
+}
+
+func applyStatefulSetWith(t *testing.T, c client.Client, owner client.Object, rules ...keep.Rule) error {
 	child, kind := newStatefulSet(t), &unstructured.UnstructuredList{}
 	kind.SetGroupVersionKind(child.GroupVersionKind().GroupVersion().WithKind("StatefulSetList"))
 	set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{kind}}
-	return set.Apply(t.Context(), c, owner, keep.With(child, keep.Replace))
+	return set.Apply(t.Context(), c, owner, keep.With(child, rules...))
 }
 
 // unreconciledOwner stops the operator, whose cache could send get requests too. It then creates a
