@@ -39,6 +39,8 @@ type Project struct {
 	WithoutKeep bool
 	// WithoutOwnStatus is set if new code must not use builder.IgnoreOwnStatus.
 	WithoutOwnStatus bool
+	// FlowStyle is set if new manifests get flow style, like the project's ManagerFile.
+	FlowStyle bool
 }
 
 // New returns a project in memory that has only a PROJECT file. If name is empty, it defaults to
@@ -66,7 +68,8 @@ func Open(dir string) (*Project, error) {
 			"use kubebuilder create instead")
 	}
 
-	p := &Project{Files: files, Config: config}
+	manager, _ := files.Read(ManagerFile) // a deleted file has no style to keep
+	p := &Project{Files: files, Config: config, FlowStyle: HasFlowStyle(manager)}
 	return p, p.findLayouts()
 }
 

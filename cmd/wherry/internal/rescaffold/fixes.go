@@ -98,6 +98,27 @@ func (m *Merge) keepDockerfileStart(base, fresh scaffold.Base) {
 	}
 }
 
+var (
+	// renderRecipe matches the recipe of make render, as its group.
+	renderRecipe = regexp.MustCompile(`(?m)^render:.*((?:\n\t.*)+\n)`)
+	// imageWarning matches the lines of that recipe that warn of an ignored IMG, since release 0.17.0.
+	imageWarning = regexp.MustCompile(`(?m)^\t.*hasPods = 1.*\n(\t.*\n)*?\t.*"cat >&2".*\n`)
+)
+
+// keepOwnRender withholds imageWarning if the user has edited the recipe. A warning is not worth a
+// conflict, and would be wrong for a recipe that sets the image in another way.
+func (m *Merge) keepOwnRender(base, fresh scaffold.Base) {
+	const name = "Makefile"
+	own, err := m.project.Files.Read(name)
+	if err != nil || imageWarning.Match(base[name]) || imageWarning.Match(own) {
+		return
+	}
+
+	if recipe := renderRecipe.FindSubmatch(base[name]); recipe != nil && !bytes.Contains(own, recipe[1]) {
+		fresh[name] = imageWarning.ReplaceAll(fresh[name], nil)
+	}
+}
+
 // scaleRule matches the rule of an editor role that allows kubectl scale.
 var scaleRule = regexp.MustCompile(`(?m)^- \{apiGroups: .*/scale"\].*\n`)
 
@@ -221,6 +242,7 @@ func (m *Merge) fixCARole() error {
 // addFromTemplate renders a template and adds the wanted files to the project, each as a resource
 // of the kustomization in its directory.
 func (m *Merge) addFromTemplate(v project.Values, template string, wanted func(name string) bool) error {
+	v.FlowStyle = m.base.HasFlowStyle()
 	entries, err := project.Execute(v, template)
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 	keepEditorRules(before, after)
 	m.keepOwnData(before, after)
 	m.keepDockerfileStart(before, after)
+	m.keepOwnRender(before, after)
 
 	accepted, declined := 0, 0
 	for _, name := range before.Names() {

@@ -71,7 +71,16 @@ func sameEntry(a, b *yaml.Node) bool {
 	if file := fileOf(a); file != "" {
 		return file == fileOf(b)
 	}
-	return sameData(a, b)
+	return sameData(a, b) || samePatch(a, b)
+}
+
+// samePatch reports whether two items apply the same inline patch to the same target. A patch is a
+// string, so sameData tells its styles apart.
+func samePatch(a, b *yaml.Node) bool {
+	// An invalid patch has no documents.
+	patchA, _ := parse(textOf(a, "patch"))
+	patchB, _ := parse(textOf(b, "patch"))
+	return len(patchA) > 0 && slices.EqualFunc(patchA, patchB, sameData) && sameData(valueOf(a, "target"), valueOf(b, "target"))
 }
 
 // fileOf returns the path in an item of the form "- PATH" or "- path: PATH", and otherwise "".
