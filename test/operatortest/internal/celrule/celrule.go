@@ -40,6 +40,13 @@ func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 	})
 }
 
+// Involves is like MayForbidZeroIn, but also counts a condition that relates several fields.
+func Involves(rule string, isField func(path string) bool) bool {
+	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
+		return slices.ContainsFunc(selection.FindAllString(condition, -1), isField)
+	})
+}
+
 // onlyField returns the path of a field if condition reads only that field and what encloses it.
 func onlyField(condition string) (string, bool) {
 	paths := selection.FindAllString(condition, -1)

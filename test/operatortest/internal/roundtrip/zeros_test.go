@@ -29,6 +29,8 @@ type zeroCase struct {
 	fields      string // the properties of the schema, as YAML
 	otherFields string // by default the same
 	except      []string
+	sample      map[string]any
+	retired     bool                                              // the other version is not served
 	convert     func(object map[string]any, version string) error // by default omitZeros
 	want        string
 }
@@ -37,6 +39,8 @@ func (c zeroCase) changedZeros(t *testing.T) ([]string, error) {
 	own := versionWith(t, "own", c.fields)
 	other := versionWith(t, "other", cmp.Or(c.otherFields, c.fields))
 	filled := &unstructured.Unstructured{Object: map[string]any{}}
+	other.Served = !c.retired
+	maps.Copy(filled.Object, c.sample)
 	Fill(filled.Object, own.Schema.OpenAPIV3Schema, c.except)
 
 	convert := func(_ context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
@@ -184,4 +188,30 @@ func TestFailedRequestIsNoRejection(t *testing.T) {
 	_, err := test.changedZeros(t)
 
 	expect.ErrorIs(t, "error", err, io.EOF)
+}
+
+// A conversion may rely on a rule that relates two fields. No other rule excuses a changed false.
+func TestConversionMayRelyOnARule(t *testing.T) {
+	const changed = "spec.tls changed from false to true"
+	deriveTLS := func(object map[string]any, _ string) error {
+		spec := object["spec"].(map[string]any)
+		spec["tls"] = spec["secret"] != nil
+		return nil
+	}
+	tests := map[string]struct{ rule, want string }{
+		"rule about both fields":   {rule: "self.tls == has(self.secret)"},
+		"rule about a longer name": {rule: "self.tlsOnly == has(self.secret)", want: changed},
+		"immutable field":          {rule: "self.tls == oldSelf.tls", want: changed},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			fields := "spec: {type: object, x-kubernetes-validations: [{rule: " + test.rule + "}]," +
+				"properties: {tls: {type: boolean, default: true}, secret: {type: string}}}"
+
+			got, err := zeroCase{fields: fields, convert: deriveTLS}.changedZeros(t)
+
+			harness.Must(t, err)
+			expect.Equal(t, "changes", strings.Join(got, "\n"), test.want)
+		})
+	}
 }
