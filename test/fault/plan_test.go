@@ -4,6 +4,7 @@
 package fault
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -47,6 +48,25 @@ func TestSample(t *testing.T) {
 	}
 	if got := sample(all, 0, 1); len(got) != len(all) {
 		t.Errorf("%d plans without a limit", len(got))
+	}
+}
+
+// On a busy machine, a run can lack a plan. That must not change which others the seed chooses.
+func TestMissingPlanDisplacesNoOther(t *testing.T) {
+	var all []plan
+	for i := range 100 {
+		all = append(all, plan{serverError, fmt.Sprintf("patch pods web #%d of step 1", i)})
+	}
+	usual := sample(all, shortPlans, 0)
+
+	for i, missing := range all {
+		got := sample(slices.Concat(all[:i], all[i+1:]), shortPlans, 0)
+
+		for _, want := range usual {
+			if want != missing && !slices.Contains(got, want) {
+				t.Fatalf("without %q: got %q, want %q among them", missing, got, want)
+			}
+		}
 	}
 }
 

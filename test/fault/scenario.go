@@ -46,7 +46,8 @@ type Scenario struct {
 	// flag -short 20. The plan "repeated reconciles" is tried in addition.
 	Plans int
 
-	// Seed chooses the plans if they are limited.
+	// Seed chooses the plans if they are limited. Two runs with one seed choose nearly the same
+	// plans, even if the controllers send a few more requests in one of them.
 	Seed uint64
 
 	// Reset is called before each run. It empties what outlives a process and is not in the
