@@ -147,6 +147,55 @@ func TestFailureShowsWarningEvents(t *testing.T) {
 	wantInOrder(t, failure, "step 3 fails: not ready", "Pod default/web: FailedMount: no such Secret")
 }
 
+// A failure does not show that a pod has waited for a node or a volume, once that wait is over.
+func TestFailureLeavesOutEndedWaits(t *testing.T) {
+	t.Parallel()
+	ready := corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
+	pods := map[string]struct {
+		node, reason string
+		status       corev1.PodStatus
+		wantShown    bool
+	}{
+		"ready":        {node: "a", reason: "FailedScheduling", status: ready},
+		"scheduled":    {node: "a", reason: "FailedScheduling"},
+		"mounted":      {node: "a", reason: "FailedMount", status: ready},
+		"completed":    {node: "a", reason: "FailedMount", status: corev1.PodStatus{Phase: corev1.PodSucceeded}},
+		"unscheduled":  {reason: "FailedScheduling", wantShown: true},
+		"unmounted":    {node: "a", reason: "FailedMount", wantShown: true},
+		"other-reason": {node: "a", reason: "BackOff", status: ready, wantShown: true},
+	}
+	createPodsAndFail := func(ctx context.Context, c client.Client) error {
+		for name, tc := range pods {
+			meta := metav1.ObjectMeta{Namespace: "default", Name: name}
+			pod := &corev1.Pod{
+				ObjectMeta: meta,
+				Spec:       corev1.PodSpec{NodeName: tc.node, Containers: []corev1.Container{{Name: "web", Image: "web"}}},
+			}
+			event := &corev1.Event{
+				ObjectMeta:     meta,
+				InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "default", Name: name},
+				Type:           corev1.EventTypeWarning,
+				Reason:         tc.reason,
+				Message:        "about " + name,
+			}
+
+			createErr := c.Create(ctx, pod)
+			pod.Status = *tc.status.DeepCopy()
+			if err := errors.Join(createErr, c.Status().Update(ctx, pod), c.Create(ctx, event)); err != nil {
+				return err
+			}
+		}
+		return errors.New("not ready")
+	}
+
+	failure := failureOf(t, newAppScenario(childThenReady, createPodsAndFail))
+
+	expect.Contains(t, "failure", failure, "fails: not ready")
+	for name, tc := range pods {
+		expect.Equal(t, name+": is shown", strings.Contains(failure, "about "+name), tc.wantShown)
+	}
+}
+
 // With WHERRY_FAULT, a breakpoint is first hit in a run without a fault, so that gets an hour too.
 func TestEveryRunHasTimeForADebugger(t *testing.T) {
 	t.Parallel()
