@@ -159,12 +159,13 @@ func (e *expectation) differences(m moment, l listing, resources []string) []cha
 	if !m.recreated {
 		changes = append(changes, e.wrongFrames(m.step, got)...)
 	}
+	var before state
 	if m.before != nil {
-		changes = append(changes, e.wrongCourse(m.from, m.step, e.state(m.before, resources), got)...)
+		before = e.state(m.before, resources)
+		changes = append(changes, e.wrongCourse(m.from, m.step, before, got)...)
 	}
 
-	sortChanges(changes)
-	return changes
+	return e.resolveHashes(changes, func(hash change) []place { return e.hashSources(hash, m, before, got) })
 }
 
 var digits = regexp.MustCompile(`\d+`)

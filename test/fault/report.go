@@ -97,8 +97,8 @@ func (f *finding) describe(test string) string {
 	pattern := "^" + strings.ReplaceAll(test, "/", "$/^") + "$"
 	fmt.Fprintf(&b, "Run only this:\n    %s='%s' go test -count=1 -run '%s' .\n", planVariable, f.plan, pattern)
 	b.WriteString("If this is not a bug, add to the Scenario:\n")
-	if len(f.problem.changes) > 0 {
-		fmt.Fprintf(&b, "%s // or\n", ignoreLine(f.problem.changes))
+	if line := ignoreLine(f.problem.changes); line != "" {
+		fmt.Fprintf(&b, "%s // or\n", line)
 	}
 	skip := []string{f.plan.String()}
 	for _, p := range f.same {
@@ -111,11 +111,17 @@ func (f *finding) describe(test string) string {
 	return b.String()
 }
 
-// ignoreLine returns the line of a Scenario that accepts the changes that a report lists.
+// ignoreLine returns the line of a Scenario that accepts the changes that a report lists, or "".
+// It leaves out keep's hash, which is never the cause.
 func ignoreLine(changes []change) string {
 	var places []string
 	for _, c := range changes[:min(len(changes), maxLines)] {
-		places = append(places, c.place.String())
+		if c.field != hashField {
+			places = append(places, c.place.String())
+		}
+	}
+	if len(places) == 0 {
+		return ""
 	}
 	return fmt.Sprintf("    Ignore: %#v,", slices.Compact(places))
 }
