@@ -143,13 +143,18 @@ func insertInto(page, table string) error {
 	return os.WriteFile(page, []byte(before+tableBegin+table+tableEnd+after), 0o644)
 }
 
-// onlyInJSON reports whether the page leaves a result out. Of the single runs with Apply it shows only the restart, and of the others
-// it leaves out the churn.
+// onlyInJSON reports whether the page leaves a result out. Of the single runs with Apply, it shows
+// only the restart.
 func onlyInJSON(r result) bool {
-	if r.Row == applyRow {
-		return !strings.HasSuffix(r.Name, ": restart")
+	return r.Row == applyRow && !strings.HasSuffix(r.Name, ": restart")
+}
+
+// lineTitle returns the first cell of a result's line. Only one round of a benchmark has churn.
+func lineTitle(r result) string {
+	if strings.HasSuffix(r.Name, ": churn") {
+		return r.Name + " (single run)"
 	}
-	return strings.HasSuffix(r.Name, ": churn")
+	return r.Name
 }
 
 // table returns the results as Markdown: a table for each group of rows, with a column for each unit.
@@ -169,7 +174,7 @@ func table(results []result) string {
 		}
 		fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("--:|", len(lines[0])))
 		for _, line := range lines {
-			fmt.Fprintf(&b, "| %s |", line[0].Name)
+			fmt.Fprintf(&b, "| %s |", lineTitle(line[0]))
 			for _, r := range line {
 				fmt.Fprintf(&b, " %s / %s = **%.2f**%s |", short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
 			}

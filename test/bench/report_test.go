@@ -44,6 +44,18 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// The page shows the cost of ongoing changes, and says that it is from one run.
+func TestTableShowsChurn(t *testing.T) {
+	const want = "| new project: churn (single run) | 20 / 10 = **2.00** |"
+	churn := result{Row: "operator: projects", Name: "new project: churn", Unit: probe.Requests, Ours: 20, Theirs: 10, Ratio: 2}
+
+	got := table([]result{churn})
+
+	if !strings.Contains(got, want) {
+		t.Errorf("got\n%s\nwant the line\n%s", got, want)
+	}
+}
+
 // withHighlights returns sampleResults and a result for each highlight.
 func withHighlights() []result {
 	results := slices.Clone(sampleResults)
