@@ -62,9 +62,10 @@
 // names and addresses are not compared. Values that differ between runs without a fault
 // are random: they must be equal to each other, stay or change as they do in those runs.
 //
-// If a step never ends, the report begins with the fields outside a status that the controllers keep
-// rewriting. For a child with the rule keep.Replace, a report names the field that has changed
-// instead of the hash in wherry.dev/applied. Ignoring that field also ignores its effect on the hash.
+// If a step never ends, the report begins with the fields outside a status that the controllers
+// keep rewriting. For a child with the rule keep.Replace, a report names the field that has changed
+// instead of the hash in wherry.dev/applied. An entry in Ignore for that field also covers its
+// effect on the hash.
 //
 // A step before the last may end with an error, because a controller may wait with one for what a
 // later step brings. The report names that error, and a terminal error after any step, in a hint.
