@@ -46,6 +46,35 @@ func TestScaffoldPassesVet(t *testing.T) {
 	shell(t, filepath.Join("..", "..", "examples", "operator"), "go vet ./...")
 }
 
+// Go ignores all flags after a word that is no flag. So a new operator must exit, and name the word.
+func TestScaffoldRejectsStrayArguments(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building the operator takes half a minute")
+	}
+	t.Parallel()
+
+	dir := t.TempDir()
+	operator := filepath.Join(dir, "manager")
+	shell(t, filepath.Join("..", "..", "examples", "operator"), "go build -o '"+operator+"' ./cmd")
+
+	for name, tc := range map[string]struct{ args, want string }{
+		"value of a boolean": {args: "--leader-elect true --zap-devel", want: "unexpected argument 'true'"},
+		"split list":         {args: "--watch-namespaces=a b", want: "unexpected argument 'b'"},
+		"value of a string":  {args: "--watch-namespaces a,b", want: "absent-kubeconfig"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// An operator that accepts the arguments stops at this file.
+			args := append([]string{"--kubeconfig", filepath.Join(dir, "absent-kubeconfig")}, strings.Fields(tc.args)...)
+			output, err := exec.CommandContext(t.Context(), operator, args...).CombinedOutput()
+
+			if err == nil {
+				t.Error("the operator exited with 0, want a failure")
+			}
+			contains(t, string(output), tc.want)
+		})
+	}
+}
+
 // TestMakeTestShowsWarningsAndPanics has a cluster-scoped kind with a child, and without its /finalizers marker. Then its reconciler
 // gets a bug.
 func TestMakeTestShowsWarningsAndPanics(t *testing.T) {
