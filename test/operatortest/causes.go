@@ -6,14 +6,27 @@ package operatortest
 import (
 	"errors"
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/checks"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
 // isTimeout reports whether err is from a wait that has used up its time.
 func isTimeout(err error) bool {
 	return errors.As(err, new(*rehearsal.TimeoutError))
+}
+
+// causesOfTimeout describes what may have kept a wait from ending.
+func (o *Operator) causesOfTimeout(waitBegan time.Time) string {
+	causes := o.running.LikelyCauses()
+	if fields := o.target.Writes.Rewritten(waitBegan); len(fields) > 0 {
+		causes = fmt.Sprintf("The operator keeps rewriting\n%s\n%s\n%s", written.Describe(fields), checks.UnstableAdvice, causes)
+	}
+	return strings.TrimSpace(causes)
 }
 
 // explainTimeout adds the likely causes to the error of a wait, and how to wait longer.
