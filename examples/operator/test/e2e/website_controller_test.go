@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -29,7 +31,8 @@ import (
 // TestWebsiteController follows the sample from its creation to its deletion. The operator runs
 // with its own RBAC role, so a missing permission fails the test.
 func TestWebsiteController(t *testing.T) {
-	operator := start(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme)
+	operator := start(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme,
+		discoveryv1.AddToScheme)
 	obj := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
 
 	// While its Secret is missing, the object waits.
@@ -44,6 +47,9 @@ func TestWebsiteController(t *testing.T) {
 	must(t, operator.Create(t.Context(), secret))
 	operator.WaitForCondition(t, obj, "Ready")
 
+	// A restart of the operator must change no child.
+	operator.CheckRestart(t, obj)
+
 	// A ready object has a Service, and a Deployment whose pods are all available.
 	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &corev1.Service{}))
 	var before, after appsv1.Deployment
@@ -51,6 +57,23 @@ func TestWebsiteController(t *testing.T) {
 	if got := before.Status.AvailableReplicas; got != *obj.Spec.Replicas {
 		t.Errorf("%d pods are available, want %d", got, *obj.Spec.Replicas)
 	}
+
+	// The Service reaches a ready pod. A wrong selector or targetPort fails here.
+	operator.Eventually(t, func() error {
+		var list discoveryv1.EndpointSliceList
+		ofService := client.MatchingLabels{discoveryv1.LabelServiceName: obj.Name}
+		must(t, operator.List(t.Context(), &list, client.InNamespace(obj.Namespace), ofService))
+
+		isReady := func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready }
+		isWeb := func(p discoveryv1.EndpointPort) bool { return *p.Port == 8080 }
+		for _, s := range list.Items {
+			if slices.ContainsFunc(s.Endpoints, isReady) && slices.ContainsFunc(s.Ports, isWeb) {
+				return nil
+			}
+		}
+		return errors.New("the Service has no ready endpoint on port 8080: " +
+			"check its selector and its targetPort")
+	})
 
 	// Changing the Secret starts a rollout, which shows as a new generation of the Deployment.
 	secret.StringData = map[string]string{"TOKEN": "new"}
@@ -62,6 +85,24 @@ func TestWebsiteController(t *testing.T) {
 		}
 		return nil
 	})
+
+	// A changed field reaches the child. Copy this step for each field that you add.
+	patch := client.MergeFrom(obj.DeepCopy())
+	obj.Spec.HTML = "changed"
+	must(t, operator.Patch(t.Context(), obj, patch))
+	operator.WaitForCondition(t, obj, "Ready")
+	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &after))
+	want := corev1.EnvVar{Name: "HTML", Value: "changed"}
+	if got := after.Spec.Template.Spec.Containers[0].Env; !slices.Contains(got, want) {
+		t.Errorf("the pods have the variables %v, want %v among them", got, want)
+	}
+
+	// No other spec may cause a panic, and no omitted field an invalid child. This check deletes
+	// the object and its children, and creates the object again.
+	//
+	// The operator acts on invented values here, and a switch can turn on code that calls a real
+	// service. So give it only fakes of outside systems.
+	operator.CheckSpecs(t, obj)
 
 	// A deleted object disappears. If it has a finalizer, the operator must remove that first.
 	must(t, operator.Delete(t.Context(), obj))
@@ -117,6 +158,7 @@ func TestFaults(t *testing.T) {
 			fault.Create(sample),
 			fault.Patch(sample, `{"spec":{"secretName":"settings"}}`),
 			fault.Create(secret),
+			fault.Patch(sample, `{"spec":{"replicas":1}}`),
 			isReady,
 			fault.Delete(sample),
 		},
