@@ -114,10 +114,16 @@ func (t trip) lostAt(sent, got *unstructured.Unstructured, path string) []string
 	return nil
 }
 
-// setDefaults fills in the defaults of a version, and returns the sorted paths that got one.
+// setDefaults fills in those defaults of a version that can replace a valid false or 0, and returns
+// the sorted paths that got one. Other defaults may rightly complete a value, such as an image's tag.
 func setDefaults(object *unstructured.Unstructured, version Version) []string {
 	paths := map[string]bool{}
 	eachField(object.Object, version.Schema.OpenAPIV3Schema, "", func(f field) {
+		leadsToDefaults := f.schema.Default != nil && string(f.schema.Default.Raw) == "{}"
+		if !leadsToDefaults && (!f.defaultCanReplaceZero() || f.mayForbidZero()) {
+			return
+		}
+
 		wasAbsent := f.object[f.name] == nil
 		f.setDefault()
 		if wasAbsent && f.object[f.name] != nil {

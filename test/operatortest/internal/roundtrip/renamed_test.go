@@ -36,6 +36,15 @@ func (r renaming) convert(object map[string]any, version string) error {
 	return nil
 }
 
+// joinTag is the conversion for an image whose tag has a field of its own in the other version.
+func joinTag(object map[string]any, version string) error {
+	if tag, ok := object["tag"].(string); ok && version == "own" {
+		object["image"] = object["image"].(string) + ":" + tag
+		delete(object, "tag")
+	}
+	return nil
+}
+
 // A default of the other version must not replace a value that it holds under another name.
 func TestDefaultOfARenamedField(t *testing.T) {
 	const retain, wipe = "retain: {type: boolean}", "wipe: {type: boolean, default: true}"
@@ -68,6 +77,14 @@ func TestDefaultOfARenamedField(t *testing.T) {
 		{name: "in except", fields: retain, otherFields: wipe, convert: negated, except: []string{"retain"}},
 		{name: "version is not served", fields: retain, otherFields: wipe, convert: negated, retired: true},
 		{name: "false is forbidden", fields: "purge: {type: boolean, enum: [true]}", otherFields: wipe, convert: renamed},
+		{
+			name: "0 is forbidden in the other version", fields: "tries: {type: integer, minimum: 0}",
+			otherFields: "retries: {type: integer, minimum: 1, default: 3}", convert: renamedNumber,
+		},
+		{
+			name: "default for a part of a string", fields: "image: {type: string}",
+			otherFields: "image: {type: string}, tag: {type: string, default: latest}", convert: joinTag,
+		},
 		{name: "number without a minimum", fields: "tries: {type: integer}", otherFields: retries, convert: renamedNumber},
 	}
 	for _, test := range tests {
