@@ -185,12 +185,19 @@ func TestFailureLeavesOutEndedWaits(t *testing.T) {
 				return err
 			}
 		}
-		return errors.New("not ready")
+
+		return errors.Join(errors.New("not ready"), c.Create(ctx, &corev1.Event{
+			ObjectMeta:     metav1.ObjectMeta{Namespace: "default", Name: "deleted"},
+			InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "default", Name: "deleted"},
+			Type:           corev1.EventTypeWarning,
+			Message:        "pod has unbound immediate PersistentVolumeClaims",
+		}))
 	}
 
 	failure := failureOf(t, newAppScenario(childThenReady, createPodsAndFail))
 
 	expect.Contains(t, "failure", failure, "fails: not ready")
+	expect.Equal(t, "deleted: is shown", strings.Contains(failure, "unbound immediate"), false)
 	for name, tc := range pods {
 		expect.Equal(t, name+": is shown", strings.Contains(failure, "about "+name), tc.wantShown)
 	}
