@@ -32,7 +32,8 @@ func TestTutorial(t *testing.T) {
 		text:   read(t, "testdata/tutorial/older_test.go"),
 	}
 	runTest := step{text: "go test -vet=off ./internal/webhook/v1alpha1\n", output: "ok ...\n"}
-	followPage(t, "docs/tutorial.md", addTest, runTest)
+	noWarnings := step{text: "cat bin/warnings.txt; test ! -s bin/warnings.txt\n"}
+	followPage(t, "docs/tutorial.md", addTest, runTest, noWarnings)
 }
 
 // A project from an earlier release can be upgraded, get a new API version, and be installed with

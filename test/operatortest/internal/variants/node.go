@@ -51,18 +51,18 @@ func (g *generator) field(n node, name string) node {
 		for _, field := range reflect.VisibleFields(owner) {
 			if tag, _, _ := strings.Cut(field.Tag.Get("json"), ","); tag == name {
 				declarer := indirect(owner.FieldByIndex(field.Index[:len(field.Index)-1]).Type)
-				f.goType, f.foreign = field.Type, projectOf(declarer) != g.project
+				f.goType, f.foreign = field.Type, !strings.HasPrefix(declarer.PkgPath()+"/", g.project)
 			}
 		}
 	}
 	return f
 }
 
-// projectOf returns the same path for all types below a project's directory api.
+// projectOf returns the prefix of all import paths in the project that declares the kind t.
 func projectOf(t reflect.Type) string {
 	path := t.PkgPath() + "/"
 	if i := strings.LastIndex(path, "/api/"); i >= 0 {
-		return path[:i]
+		return path[:i+1]
 	}
 	return path
 }
