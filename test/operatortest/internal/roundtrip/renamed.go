@@ -79,7 +79,7 @@ func (t trip) lostToDefaults(ctx context.Context, sent *unstructured.Unstructure
 	if err != nil {
 		return nil, err
 	}
-	defaulted := setDefaults(there, t.other)
+	defaulted := setDefaults(there, t.other, path == "")
 	if len(defaulted) == 0 || len(t.lostAt(sent, plain, path)) > 0 {
 		return nil, nil
 	}
@@ -114,13 +114,23 @@ func (t trip) lostAt(sent, got *unstructured.Unstructured, path string) []string
 	return nil
 }
 
-// setDefaults fills in those defaults of a version that can replace a valid false or 0, and returns
-// the sorted paths that got one. Other defaults may rightly complete a value, such as an image's tag.
-func setDefaults(object *unstructured.Unstructured, version Version) []string {
+// defaultCanLoseValue reports whether the default may take the place of false or 0, also in a struct.
+// Other defaults may rightly complete a value, such as an image's tag.
+func (f field) defaultCanLoseValue() bool {
+	if f.schema.Default == nil {
+		return false
+	}
+	fields, isStruct := decode(*f.schema.Default).(map[string]any)
+	turnsOn := slices.Contains(slices.Collect(maps.Values(fields)), any(true))
+	return isStruct && len(fields) == 0 || turnsOn || f.defaultCanReplaceZero()
+}
+
+// setDefaults fills in the defaults of a version, and returns the sorted paths that got one. It
+// leaves out those that replace a forbidden false or 0, and with onlyLossy also the harmless ones.
+func setDefaults(object *unstructured.Unstructured, version Version, onlyLossy bool) []string {
 	paths := map[string]bool{}
 	eachField(object.Object, version.Schema.OpenAPIV3Schema, "", func(f field) {
-		leadsToDefaults := f.schema.Default != nil && string(f.schema.Default.Raw) == "{}"
-		if !leadsToDefaults && (!f.defaultCanReplaceZero() || f.mayForbidZero()) {
+		if f.zero() != nil && f.mayForbidZero() || onlyLossy && !f.defaultCanLoseValue() {
 			return
 		}
 

@@ -36,6 +36,24 @@ func (r renaming) convert(object map[string]any, version string) error {
 	return nil
 }
 
+// retainAsPolicy converts retain: true to a struct with wipe: false, which omitzero leaves out.
+func retainAsPolicy(object map[string]any, version string) error {
+	wipes := object["retain"] != true
+	if version == "own" {
+		wipes = object["policy"] != nil
+	}
+	delete(object, "retain")
+	delete(object, "policy")
+
+	switch {
+	case version == "own" && !wipes:
+		object["retain"] = true
+	case version != "own" && wipes:
+		object["policy"] = map[string]any{"wipe": true}
+	}
+	return nil
+}
+
 // joinTag is the conversion for an image whose tag has a field of its own in the other version.
 func joinTag(object map[string]any, version string) error {
 	if tag, ok := object["tag"].(string); ok && version == "own" {
@@ -68,6 +86,16 @@ func TestDefaultOfARenamedField(t *testing.T) {
 		{
 			name: "number", fields: "tries: {type: integer, minimum: 0}", otherFields: retries, convert: renamedNumber,
 			want: "tries changed from 0 to 3 (other has a default for retries)",
+		},
+		{
+			name: "minimum in one version", fields: "tries: {type: integer, minimum: 0}",
+			otherFields: "retries: {type: integer, default: 3}", convert: renamedNumber,
+			want: "tries changed from 0 to 3 (other has a default for retries)",
+		},
+		{
+			name: "default of a struct", fields: retain, convert: retainAsPolicy,
+			otherFields: "policy: {type: object, default: {wipe: true}, properties: {wipe: {type: boolean}}}",
+			want:        "retain is lost (other has a default for policy)",
 		},
 		{name: "default in both versions", fields: purge, otherFields: wipe, convert: renamed, want: "purge changed from false to true"},
 
