@@ -43,3 +43,28 @@ func TestWhichEventsAreShown(t *testing.T) {
 		expect.Equal(t, name, strings.Split(text, "\n    ")[1:], tc.want)
 	}
 }
+
+// A deleted pod's wait for its PVC is shown only while a PVC in its namespace is pending.
+func TestWaitOfADeletedPod(t *testing.T) {
+	event := at(10, "deleted", "pod has unbound immediate PersistentVolumeClaims")
+	event.InvolvedObject.Namespace = "shop"
+	tests := map[string]struct {
+		namespace    string
+		phase        corev1.PersistentVolumeClaimPhase
+		wantOutdated bool
+	}{
+		"pending":                      {namespace: "shop", phase: corev1.ClaimPending},
+		"bound":                        {namespace: "shop", phase: corev1.ClaimBound, wantOutdated: true},
+		"pending in another namespace": {namespace: "other", phase: corev1.ClaimPending, wantOutdated: true},
+	}
+	for name, tc := range tests {
+		claim := corev1.PersistentVolumeClaim{
+			ObjectMeta: metav1.ObjectMeta{Namespace: tc.namespace},
+			Status:     corev1.PersistentVolumeClaimStatus{Phase: tc.phase},
+		}
+
+		outdated := isOutdated(event, nil, []corev1.PersistentVolumeClaim{claim})
+
+		expect.Equal(t, name, outdated, tc.wantOutdated)
+	}
+}
