@@ -23,6 +23,9 @@ var (
 	// selection matches a path such as self.a.b.
 	selection = regexp.MustCompile(`\b[a-zA-Z]\w*(\.\w+)+`)
 
+	// equation matches a comparison with == or != that is not one of several alternatives.
+	equation = regexp.MustCompile(`^[^|?]*[=!]=[^|?]*$`)
+
 	// allowsZero matches conditions such as "self <= 10", "self.a >= 0" and "has(self.a)".
 	allowsZero = regexp.MustCompile(`^([\w.]+ ?(<=? ?[\d.]+|>= ?0(\.0)?)|has\([\w.]+\))$`)
 )
@@ -44,6 +47,15 @@ func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 func Involves(rule string, isField func(path string) bool) bool {
 	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
 		return slices.ContainsFunc(selection.FindAllString(condition, -1), isField)
+	})
+}
+
+// Equates reports whether one condition reads both fields and is a comparison with == or !=, such
+// as "self.tls == has(self.secret)".
+func Equates(rule string, isField, isOther func(path string) bool) bool {
+	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
+		paths := selection.FindAllString(condition, -1)
+		return equation.MatchString(blankParentheses(condition)) && slices.ContainsFunc(paths, isField) && slices.ContainsFunc(paths, isOther)
 	})
 }
 

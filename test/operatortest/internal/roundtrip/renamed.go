@@ -27,20 +27,42 @@ func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.U
 	}
 
 	variants := t.renamedVariants(filled)
-	for _, path := range slices.Sorted(maps.Keys(variants)) {
-		changed, err := t.lostToDefaults(ctx, variants[path], path)
-		if ignoreRejection(err) != nil {
-			return nil, err
+	if len(lines) == 0 {
+		// That trip left out the defaults that may complete a value, but none may turn a Boolean off.
+		for _, path := range t.renamedTrues(filled) {
+			variants[path] = append(variants[path], filled)
 		}
-		lines = append(lines, changed...)
+	}
+
+	for _, path := range slices.Sorted(maps.Keys(variants)) {
+		for _, variant := range variants[path] {
+			changed, err := t.lostToDefaults(ctx, variant, path)
+			if ignoreRejection(err) != nil {
+				return nil, err
+			}
+			lines = append(lines, changed...)
+		}
 	}
 	return lines, nil
 }
 
-// renamedVariants returns a copy of filled for each path that the other version lacks. In the copy,
+// renamedTrues returns the paths that the other version lacks, and at which filled has a true that
+// is plainly valid.
+func (t trip) renamedTrues(filled *unstructured.Unstructured) (paths []string) {
+	otherFields := declaredFields(t.other)
+
+	for path, fields := range presentFields(filled, t.own) {
+		if f := fields[0]; f.object[f.name] == true && !f.dependsOnOthers() && otherFields[path] == nil {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// renamedVariants returns copies of filled by each path that the other version lacks. In a copy,
 // a Boolean at that path is negated, and a number is 0.
-func (t trip) renamedVariants(filled *unstructured.Unstructured) map[string]*unstructured.Unstructured {
-	variants := map[string]*unstructured.Unstructured{}
+func (t trip) renamedVariants(filled *unstructured.Unstructured) map[string][]*unstructured.Unstructured {
+	variants := map[string][]*unstructured.Unstructured{}
 	otherFields := declaredFields(t.other)
 
 	for path, fields := range presentFields(filled, t.own) {
@@ -52,10 +74,11 @@ func (t trip) renamedVariants(filled *unstructured.Unstructured) map[string]*uns
 			continue // pathsToTry has it
 		}
 
-		variants[path] = filled.DeepCopy()
-		for _, f := range presentFields(variants[path], t.own)[path] {
+		variant := filled.DeepCopy()
+		for _, f := range presentFields(variant, t.own)[path] {
 			f.object[f.name] = value
 		}
+		variants[path] = append(variants[path], variant)
 	}
 	return variants
 }

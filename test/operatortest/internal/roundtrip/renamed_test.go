@@ -54,6 +54,21 @@ func retainAsPolicy(object map[string]any, version string) error {
 	return nil
 }
 
+// pausedAsReplicas converts paused: true to replicas: 0, which Go omits.
+func pausedAsReplicas(object map[string]any, version string) error {
+	if version == "own" {
+		object["paused"] = object["replicas"] == nil
+		delete(object, "replicas")
+		return nil
+	}
+
+	if object["paused"] != true {
+		object["replicas"] = int64(1)
+	}
+	delete(object, "paused")
+	return nil
+}
+
 // joinTag is the conversion for an image whose tag has a field of its own in the other version.
 func joinTag(object map[string]any, version string) error {
 	if tag, ok := object["tag"].(string); ok && version == "own" {
@@ -96,6 +111,11 @@ func TestDefaultOfARenamedField(t *testing.T) {
 			name: "default of a struct", fields: retain, convert: retainAsPolicy,
 			otherFields: "policy: {type: object, default: {wipe: true}, properties: {wipe: {type: boolean}}}",
 			want:        "retain is lost (other has a default for policy)",
+		},
+		{
+			name: "Boolean as a number", fields: "paused: {type: boolean}", convert: pausedAsReplicas,
+			otherFields: "replicas: {type: integer, default: 1}",
+			want:        "paused changed from true to false (other has a default for replicas)",
 		},
 		{name: "default in both versions", fields: purge, otherFields: wipe, convert: renamed, want: "purge changed from false to true"},
 

@@ -190,7 +190,7 @@ func TestFailedRequestIsNoRejection(t *testing.T) {
 	expect.ErrorIs(t, "error", err, io.EOF)
 }
 
-// A conversion may rely on a rule that relates two fields. No other rule excuses a changed false.
+// A conversion may rely on a rule that equates two fields. No other rule excuses a changed false.
 func TestConversionMayRelyOnARule(t *testing.T) {
 	const changed = "spec.tls changed from false to true"
 	deriveTLS := func(object map[string]any, _ string) error {
@@ -201,12 +201,15 @@ func TestConversionMayRelyOnARule(t *testing.T) {
 	tests := map[string]struct{ rule, want string }{
 		"rule about both fields":   {rule: "self.tls == has(self.secret)"},
 		"rule about a longer name": {rule: "self.tlsOnly == has(self.secret)", want: changed},
+		"negated rule":             {rule: "has(self.secret) != !self.tls"},
+		"rule about another field": {rule: "self.tls == (self.mode != 'Disabled')", want: changed},
+		"rule that allows false":   {rule: "self.tls == false || has(self.secret)", want: changed},
 		"immutable field":          {rule: "self.tls == oldSelf.tls", want: changed},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			fields := "spec: {type: object, x-kubernetes-validations: [{rule: " + test.rule + "}]," +
-				"properties: {tls: {type: boolean, default: true}, secret: {type: string}}}"
+				"properties: {tls: {type: boolean, default: true}, secret: {type: string}, mode: {type: string, enum: [Strict, Disabled]}}}"
 
 			got, err := zeroCase{fields: fields, convert: deriveTLS}.changedZeros(t)
 
@@ -214,4 +217,86 @@ func TestConversionMayRelyOnARule(t *testing.T) {
 			expect.Equal(t, "changes", strings.Join(got, "\n"), test.want)
 		})
 	}
+}
+
+// Under a rule that equates two fields, false must still survive without the other field.
+func TestRuleDoesNotHideALostZero(t *testing.T) {
+	const changed = "spec.tls changed from false to true"
+	const fields = "spec: {type: object, x-kubernetes-validations: [{rule: self.tls == has(self.secret)}]," +
+		"properties: {tls: {type: boolean, default: true}, secret: {type: string}}}"
+
+	// Each function is the way back, after Go has omitted the false.
+	tests := map[string]func(spec map[string]any) error{
+		"default in the conversion": func(spec map[string]any) error {
+			spec["tls"] = spec["tls"] != false
+			return nil
+		},
+		"conversion needs the default": func(spec map[string]any) error {
+			if spec["tls"] == nil {
+				return Rejection("nil pointer dereference")
+			}
+			return nil
+		},
+		"derived, and then omitted": func(spec map[string]any) error {
+			spec["tls"] = spec["secret"] != nil
+			omitZeros(spec)
+			return nil
+		},
+	}
+	for name, back := range tests {
+		t.Run(name, func(t *testing.T) {
+			convert := func(object map[string]any, version string) error {
+				if version == "own" {
+					return back(object["spec"].(map[string]any))
+				}
+				omitZeros(object)
+				return nil
+			}
+
+			got, err := zeroCase{fields: fields, convert: convert}.changedZeros(t)
+
+			harness.Must(t, err)
+			expect.Equal(t, "changes", strings.Join(got, "\n"), changed)
+		})
+	}
+}
+
+// A Boolean may also be derived from a field that a value turns off, and not its absence.
+func TestBooleanDerivedFromAValue(t *testing.T) {
+	tests := map[string]struct{ schema, off string }{
+		"enum":                  {schema: "{type: string, enum: [Disabled, Strict]}", off: "'Disabled'"},
+		"number with a default": {schema: "{type: integer, minimum: 0, default: 443}", off: "0"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			fields := "spec: {type: object, x-kubernetes-validations: [{rule: self.tls == (self.source != " + test.off + ")}]," +
+				"properties: {tls: {type: boolean, default: true}, source: " + test.schema + "}}"
+			derive := func(object map[string]any, _ string) error {
+				spec := object["spec"].(map[string]any)
+				spec["tls"] = spec["source"] != "Disabled" && !isZero(spec["source"])
+				return nil
+			}
+
+			got, err := zeroCase{fields: fields, convert: derive}.changedZeros(t)
+
+			harness.Must(t, err)
+			expect.Equal(t, "changes", strings.Join(got, "\n"), "")
+		})
+	}
+}
+
+// A false that survives only in an invalid object is lost.
+func TestFalseMustSurviveInAValidObject(t *testing.T) {
+	const fields = "spec: {type: object, required: [mode], x-kubernetes-validations: [{rule: self.tls == (self.mode != 'Disabled')}]," +
+		"properties: {tls: {type: boolean, default: true}, mode: {type: string, enum: [Disabled, Strict]}}}"
+	deriveWrongly := func(object map[string]any, _ string) error {
+		spec := object["spec"].(map[string]any)
+		spec["tls"] = spec["mode"] != nil
+		return nil
+	}
+
+	got, err := zeroCase{fields: fields, convert: deriveWrongly}.changedZeros(t)
+
+	harness.Must(t, err)
+	expect.Equal(t, "changes", got, []string{"spec.tls changed from false to true"})
 }
