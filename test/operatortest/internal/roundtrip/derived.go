@@ -38,7 +38,7 @@ func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, pa
 }
 
 // equatedVariants returns copies of sent in which the fields that a rule equates with derived are
-// changed one after the other.
+// changed one after the other. Each copy keeps the earlier changes.
 func (t trip) equatedVariants(sent *unstructured.Unstructured, derived field) (variants []*unstructured.Unstructured) {
 	sent = sent.DeepCopy()
 	sources := map[string][]field{}
@@ -62,7 +62,7 @@ func (t trip) equatedVariants(sent *unstructured.Unstructured, derived field) (v
 	return variants
 }
 
-// valuesForOff returns the valid JSON values with which the field may turn a feature off. nil
+// valuesForOff returns the JSON values with which the field may turn a feature off. nil
 // stands for its absence.
 func (f field) valuesForOff() (values []any) {
 	switch {
