@@ -11,11 +11,15 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// isDerived reports whether the conversion computes the field at path from those that a rule
-// equates it with. Then its false or 0 in sent changes even without defaults, and survives with
+// isDerived reports whether the conversion computes the Boolean at path from those that a rule
+// equates it with. Then its false in sent changes even without defaults, and survives with
 // other values of those fields.
 func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, path string) (bool, error) {
 	zeroed := presentFields(sent, t.own)[path]
+	if zeroed[0].schema.Type != "boolean" {
+		return false, nil // a rule such as self.a != self.b does not determine a number
+	}
+
 	survivesIn := func(got *unstructured.Unstructured) bool {
 		return replacement(presentFields(got, t.own)[path], len(zeroed)) == nil
 	}

@@ -28,7 +28,7 @@ func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.U
 
 	variants := t.renamedVariants(filled)
 	if len(lines) == 0 {
-		// That trip left out the defaults that may complete a value, but none may turn a Boolean off.
+		// The check above applied only some defaults. A true must survive all of them.
 		for _, path := range t.renamedTrues(filled) {
 			variants[path] = append(variants[path], filled)
 		}
@@ -59,8 +59,8 @@ func (t trip) renamedTrues(filled *unstructured.Unstructured) (paths []string) {
 	return paths
 }
 
-// renamedVariants returns copies of filled by each path that the other version lacks. In a copy,
-// a Boolean at that path is negated, and a number is 0.
+// renamedVariants maps each path that the other version lacks to a list with one copy of filled.
+// In the copy, a Boolean at that path is negated, and a number is 0.
 func (t trip) renamedVariants(filled *unstructured.Unstructured) map[string][]*unstructured.Unstructured {
 	variants := map[string][]*unstructured.Unstructured{}
 	otherFields := declaredFields(t.other)

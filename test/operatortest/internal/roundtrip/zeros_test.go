@@ -300,3 +300,21 @@ func TestFalseMustSurviveInAValidObject(t *testing.T) {
 	harness.Must(t, err)
 	expect.Equal(t, "changes", got, []string{"spec.tls changed from false to true"})
 }
+
+// A rule that two numbers differ allows 0, so it excuses no change.
+func TestRuleAboutTwoNumbersDoesNotHideALostZero(t *testing.T) {
+	const fields = "spec: {type: object, x-kubernetes-validations: [{rule: self.adminPort != self.port}]," +
+		"properties: {adminPort: {type: integer, minimum: 0, default: 81}, port: {type: integer}}}"
+	sample := map[string]any{"spec": map[string]any{"port": int64(80)}}
+	fallBack := func(object map[string]any, _ string) error {
+		if spec := object["spec"].(map[string]any); isZero(spec["adminPort"]) {
+			spec["adminPort"] = spec["port"]
+		}
+		return nil
+	}
+
+	got, err := zeroCase{fields: fields, sample: sample, convert: fallBack}.changedZeros(t)
+
+	harness.Must(t, err)
+	expect.Equal(t, "changes", got, []string{"spec.adminPort changed from 0 to 80"})
+}
