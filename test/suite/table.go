@@ -116,7 +116,7 @@ var table = []group{
 const earlyRelease = "71265eb"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "3245500"
+const lastRelease = "bce4178"
 
 // slowest are the packages that start first, so that none of them runs alone at the end. "." is the
 // whole root module.
