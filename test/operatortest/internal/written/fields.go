@@ -5,114 +5,97 @@ package written
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Key identifies an object by its name.
+// A Key identifies an object by its kind and name. An object that is deleted and created again has
+// the same Key as before.
 type Key struct {
 	schema.GroupVersionKind
 	types.NamespacedName
 }
 
+// String returns the kind and the name, such as "Secret default/token" or "Namespace default".
 func (k Key) String() string {
-	return k.Kind + " " + strings.TrimPrefix(k.NamespacedName.String(), "/")
+	if k.Namespace == "" {
+		return k.Kind + " " + k.Name
+	}
+	return k.Kind + " " + k.Namespace + "/" + k.Name
 }
 
-// A Field is a place in an object. Without a Path, it stands for the object's creation.
+// A Change says how a [Field] has changed.
+type Change int
+
+const (
+	// ValueChanged means that one field of an existing object was added, modified or removed.
+	ValueChanged Change = iota
+
+	// ObjectCreated means that the whole object is new. Either the operator has not written it
+	// before, or it has replaced an object of the same name.
+	ObjectCreated
+)
+
+// A Field is the part of an object that a write has changed. It has no value, because it appears in
+// a test's output, and the object may be a Secret.
 type Field struct {
 	Key
-	Path string // such as ".spec.ports[0].name"
+	Change Change
+
+	// Path is the field's place in the object, such as ".spec.ports[0].name". It is set only if
+	// Change is ValueChanged.
+	Path string
 }
 
+// String describes f for the user, as in "Service default/web: spec.ports[0].name".
 func (f Field) String() string {
-	if f.Path == "" {
+	if f.Change == ObjectCreated {
 		return f.Key.String() + ": created anew"
 	}
-	return f.Key.String() + ": " + f.Path[1:]
+	return f.Key.String() + ": " + strings.TrimPrefix(f.Path, ".")
 }
 
+// listIndex matches an index in a path, such as "[0]".
 var listIndex = regexp.MustCompile(`\[\d+\]`)
 
-// Exception returns the text by which a test excludes f, such as "Service.spec.ports.name".
-func (f Field) Exception() string { return f.Kind + listIndex.ReplaceAllString(f.Path, "") }
+// Exception returns the argument with which a test tells CheckRestart that f may change. That is
+// the kind for a new object, such as "Job". For a value, it is the kind and the path without list
+// indexes, such as "Service.spec.ports.name".
+func (f Field) Exception() string {
+	if f.Change == ObjectCreated {
+		return f.Kind
+	}
+	return f.Kind + listIndex.ReplaceAllString(f.Path, "")
+}
 
-// IsWithin reports whether exception names f, or something that contains f.
+// IsWithin reports whether exception names f, or something that contains f. For example, the field
+// data.token of a Secret is within "Secret.data.token", "Secret.data" and "Secret".
 func (f Field) IsWithin(exception string) bool {
-	return strings.HasPrefix(f.Exception()+".", exception+".")
+	exact := f.Exception()
+	return exact == exception || strings.HasPrefix(exact, exception+".")
 }
 
-// values maps the paths of an object's fields to their values, and the empty path to its UID. The
-// values may be secret, so they never leave this package.
-type values map[string]string
+// maxLines limits the output of Describe. A list that is written in a new order changes every field
+// of its items, and hundreds of lines would bury the advice that follows them.
+const maxLines = 4
 
-// ignoredPaths are the status, and fields that change only because others have changed.
-var ignoredPaths = []string{
-	".status",
-	".metadata.managedFields",
-	".metadata.resourceVersion",
-	".metadata.generation",
-	".metadata.annotations.wherry.dev/applied",
-	".metadata.annotations.deployment.kubernetes.io/revision",
-	".metadata.annotations.deprecated.daemonset.template.generation",
-}
-
-func valuesOf(obj *unstructured.Unstructured) values {
-	v := values{"": string(obj.GetUID())}
-	v.add("", obj.Object)
-	return v
-}
-
-func (v values) add(path string, value any) {
-	// An operator that keeps its webhooks' certificate in memory rightly injects a new CA.
-	if slices.Contains(ignoredPaths, path) || strings.HasSuffix(path, ".clientConfig.caBundle") {
-		return
-	}
-
-	switch value := value.(type) {
-	case nil:
-	case map[string]any:
-		for name, part := range value {
-			v.add(path+"."+name, part)
-		}
-	case []any:
-		for i, part := range value {
-			v.add(fmt.Sprintf("%s[%d]", path, i), part)
-		}
-	default:
-		v[path] = fmt.Sprintf("%#v", value)
-	}
-}
-
-// changedSince returns the paths that differ. For another object, that is only the empty path.
-func (v values) changedSince(old values) []string {
-	if v[""] != old[""] {
-		return []string{""}
-	}
-
-	paths := maps.Clone(v)
-	maps.Copy(paths, old)
-	maps.DeleteFunc(paths, func(path, _ string) bool { return v[path] == old[path] })
-	return slices.Collect(maps.Keys(paths))
-}
-
-// Describe returns an indented line for each of the first few fields.
+// Describe returns a sorted list of fields for an error message, with one indented line for each.
+// If there are too many, the last line says how many were left out.
 func Describe(fields []Field) string {
-	const limit = 4
 	var lines []string
 	for _, field := range fields {
 		lines = append(lines, field.String())
 	}
-
 	slices.Sort(lines)
-	if len(lines) > limit {
-		lines = append(lines[:limit-1], fmt.Sprintf("and %d more", len(lines)-limit+1))
+
+	if len(lines) > maxLines {
+		shown := maxLines - 1 // the count takes the last line
+		omitted := len(lines) - shown
+		lines = append(lines[:shown], fmt.Sprintf("and %d more", omitted))
 	}
 	return "\t" + strings.Join(lines, "\n\t")
 }
