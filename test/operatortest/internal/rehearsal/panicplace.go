@@ -4,110 +4,98 @@
 package rehearsal
 
 import (
-	"bytes"
-	"cmp"
-	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
-	"sync"
 )
 
-// Panic is a panic of a reconciler or an admission webhook. Its text includes the stack trace.
-type Panic struct {
-	error
-	cause error // the first panic of a reconciler, which FailOnPanic makes the rehearsal's failure
+// unknownPlace is shown in place of a file and line if the log has no stack trace that we can read.
+const unknownPlace = "see the operator's log"
 
-	Value string // such as "panic: assignment to entry in nil map"
-	Place string // the file and line, in the project if possible
-}
-
-// Unwrap keeps a test from reporting the failure of the rehearsal a second time.
-func (p *Panic) Unwrap() error { return p.cause }
-
-// panics holds the panics from which the operator has recovered.
-type panics struct {
-	mu       sync.Mutex
-	latest   *Panic
-	warnings map[string]string // by place
-}
-
-// LatestPanic returns a different pointer after each panic, and nil before the first.
-func (r *Rehearsal) LatestPanic() *Panic {
-	r.panics.mu.Lock()
-	defer r.panics.mu.Unlock()
-	return r.panics.latest
-}
-
-// PanicWarnings returns a line for each place outside a reconciler where the operator has panicked.
-func (r *Rehearsal) PanicWarnings() string {
-	r.panics.mu.Lock()
-	defer r.panics.mu.Unlock()
-	return strings.Join(slices.Sorted(maps.Values(r.panics.warnings)), "")
-}
-
-// setLatestPanic records the panic in a line of the operator's log, which err describes.
-func (r *Rehearsal) setLatestPanic(line []byte, err error) {
-	value, stack := valueAndStack(line)
-	p := &Panic{error: err, cause: r.panicked(), Value: cmp.Or(value, "panic"), Place: placeIn(r.options.Dir, stack)}
-
-	r.panics.mu.Lock()
-	defer r.panics.mu.Unlock()
-	r.panics.latest = p
-}
-
-// noteOtherPanic checks a line of the operator's log for a panic outside a reconciler. That is no
-// failure, because the result may still be right: a predicate that panics lets its event through.
-func (r *Rehearsal) noteOtherPanic(line []byte) {
-	value, stack := "", ""
-	if bytes.Contains(line, []byte(`\npanic(`)) {
-		value, stack = valueAndStack(line)
-	}
-	if stack == "" {
-		return
-	}
-	if bytes.Contains(line, []byte("Observed a panic in an admission webhook")) {
-		r.setLatestPanic(line, fmt.Errorf("a webhook has panicked:\n%s\n\n%s", value, stack))
-	}
-	place := placeIn(r.options.Dir, stack)
-	value = cmp.Or(value, "panic") // net/http logs no separate error
-
-	r.panics.mu.Lock()
-	defer r.panics.mu.Unlock()
-	if r.panics.warnings == nil {
-		r.panics.warnings = map[string]string{}
-	}
-	warning := fmt.Sprintf("%s: warning: the operator has recovered from %q. go test -v shows the stack trace.\n", place, value)
-	r.panics.warnings[place] = cmp.Or(r.panics.warnings[place], warning)
-}
-
-var (
-	// stackFrame matches a frame of a stack trace. The groups are the function, and its file and line.
-	stackFrame = regexp.MustCompile(`(?m)^(\S.*)\n\t(.+:\d+)`)
-	moduleLine = regexp.MustCompile(`(?m)^module\s+"?([^\s"]+)`)
-)
-
-// placeIn returns the first file and line of a stack trace that belongs to the project in dir. That
-// says more than one in a library, such as in resource.MustParse.
-func placeIn(dir, stack string) string {
-	frames := stackFrame.FindAllStringSubmatch(stack, -1)
+// panicPlace returns the file and line that the author of the project in dir should look at, such
+// as "internal/controller/website.go:42". stack is a stack trace that starts at the function that
+// has panicked.
+//
+// The place is the innermost call in the project's own code. If resource.MustParse panics, for
+// example, the mistake is in its caller. If the stack has no such call, the place is the function
+// that has panicked.
+func panicPlace(dir, stack string) string {
+	frames := parseStack(stack)
 	if len(frames) == 0 {
-		return "see the operator's log"
+		return unknownPlace
 	}
 
-	// Go by the function, because the directory can also hold a vendor directory or Wherry itself.
-	goMod, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // without it, the first frame must do
-	module := moduleLine.FindStringSubmatch(string(goMod))
-	inProject := func(frame []string) bool {
-		return strings.HasPrefix(frame[1], "main.") || module != nil && strings.HasPrefix(frame[1], module[1]+"/")
+	module := modulePath(dir)
+	for _, frame := range frames {
+		if frame.belongsTo(module) {
+			return relativeTo(dir, frame.place)
+		}
 	}
-	place := frames[max(0, slices.IndexFunc(frames, inProject))][2]
+	return relativeTo(dir, frames[0].place)
+}
 
-	if root, err := filepath.Abs(dir); err == nil {
-		place = strings.TrimPrefix(place, filepath.ToSlash(root)+"/")
+// A stackFrame is one call in a stack trace.
+type stackFrame struct {
+	function string // with its import path and its arguments
+	place    string // the file and line
+}
+
+// framePattern matches the two lines that Go prints for a call:
+//
+//	example.com/shop/internal/controller.(*Reconciler).Reconcile(0xc000123456)
+//		/home/me/shop/internal/controller/website.go:42 +0x1d
+//
+// The first group is the function, and the second is the file and line.
+var framePattern = regexp.MustCompile(`(?m)^(\S.*)\n\t(.+:\d+)`)
+
+// parseStack returns the calls of a stack trace, innermost first.
+func parseStack(stack string) []stackFrame {
+	var frames []stackFrame
+	for _, match := range framePattern.FindAllStringSubmatch(stack, -1) {
+		frames = append(frames, stackFrame{function: match[1], place: match[2]})
 	}
-	return place
+	return frames
+}
+
+// belongsTo reports whether the function is part of the project with the given module path.
+//
+// It looks at the import path and not at the file, because the project's directory can also hold
+// other people's code, such as a vendor directory.
+func (f stackFrame) belongsTo(module string) bool {
+	// A stack trace has no import path for package main, but only the project has such a package.
+	if strings.HasPrefix(f.function, "main.") {
+		return true
+	}
+	return module != "" && strings.HasPrefix(f.function, module+"/")
+}
+
+// moduleDirective matches the line of a go.mod file that names the module. The group is the module
+// path, without the quotes that it may have.
+var moduleDirective = regexp.MustCompile(`(?m)^module\s+"?([^\s"]+)`)
+
+// modulePath returns the path of the module in dir. If it cannot read that, it returns "" and no
+// error, because a panic should still be reported, if only with a less useful place.
+func modulePath(dir string) string {
+	goMod, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+	if err != nil {
+		return ""
+	}
+
+	match := moduleDirective.FindSubmatch(goMod)
+	if match == nil {
+		return ""
+	}
+	return string(match[1])
+}
+
+// relativeTo removes dir from the start of place. A place outside dir is returned unchanged.
+func relativeTo(dir, place string) string {
+	absoluteDir, err := filepath.Abs(dir)
+	if err != nil {
+		return place
+	}
+
+	// A stack trace has forward slashes, even on Windows.
+	return strings.TrimPrefix(place, filepath.ToSlash(absoluteDir)+"/")
 }

@@ -4,47 +4,46 @@
 package rehearsal
 
 import (
-	"bytes"
-	"context"
-	"io"
-	"strings"
+	"os"
+	"path/filepath"
 	"testing"
 
-	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/api/resource"
-
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/webhook/admission"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// A panic outside a reconciler gives one warning with its place in the project, even if a library
-// has raised it. It is no failure, because a project with such a panic may work.
-func TestOtherPanicIsAWarning(t *testing.T) {
-	loggers := map[string]func(io.Writer) logr.Logger{"json": jsonLogger, "console": consoleLogger, "slog": slogLogger}
-	for format, newLogger := range loggers {
-		t.Run(format, func(t *testing.T) {
-			var log bytes.Buffer
-			hook := admission.Webhook{
-				LogConstructor: func(logr.Logger, *admission.Request) logr.Logger { return newLogger(&log) },
-				Handler: admission.HandlerFunc(func(context.Context, admission.Request) admission.Response {
-					resource.MustParse("much")
-					return admission.Allowed("")
-				}),
-			}
-			rehearsal := &Rehearsal{options: Options{Dir: "../../..", FailOnPanic: true}}
-			rehearsal.healthy, rehearsal.fail = context.WithCancelCause(t.Context())
+// The place of a panic is the innermost call in the project's own code, because the user cannot fix
+// a library.
+func TestPanicPlace(t *testing.T) {
+	project := filepath.ToSlash(t.TempDir())
+	harness.Must(t, os.WriteFile(filepath.Join(project, "go.mod"), []byte("module example.com/shop\n"), 0o600))
 
-			hook.Handle(t.Context(), admission.Request{})
-			hook.Handle(t.Context(), admission.Request{})
-			for line := range bytes.Lines(log.Bytes()) {
-				rehearsal.notePanic(line)
-			}
+	// frame returns the two lines that Go prints for a call.
+	frame := func(function, place string) string {
+		return function + "(...)\n\t" + place + " +0x1d\n"
+	}
+	library := frame("k8s.io/resource.MustParse", "/modules/resource/quantity.go:10")
+	vendored := frame("k8s.io/resource.MustParse", project+"/vendor/k8s.io/resource/quantity.go:10")
+	similarModule := frame("example.com/shopping/cart.Add", "/modules/shopping/cart/cart.go:20")
+	reconciler := frame("example.com/shop/controller.Reconcile", project+"/controller/shop.go:30")
+	main := frame("main.run", project+"/cmd/main.go:40")
 
-			warnings := rehearsal.PanicWarnings()
-			expect.Equal(t, "number of warnings", strings.Count(warnings, "\n"), 1)
-			expect.Contains(t, "place", warnings, "operatortest/internal/rehearsal/panicplace_test.go:")
-			expect.Contains(t, "value", warnings, "cannot parse 'much'")
-			expect.ErrorIs(t, "failure", context.Cause(rehearsal.healthy), nil)
+	tests := []struct {
+		name  string
+		stack string
+		want  string
+	}{
+		{name: "innermost call in the project", stack: reconciler + main, want: "controller/shop.go:30"},
+		{name: "caller of a library", stack: library + reconciler, want: "controller/shop.go:30"},
+		{name: "caller of a vendored library", stack: vendored + reconciler, want: "controller/shop.go:30"},
+		{name: "caller of a module with a similar path", stack: similarModule + reconciler, want: "controller/shop.go:30"},
+		{name: "package main", stack: library + main, want: "cmd/main.go:40"},
+		{name: "no call in the project", stack: library + similarModule, want: "/modules/resource/quantity.go:10"},
+		{name: "no stack trace", stack: "", want: "see the operator's log"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			expect.Equal(t, "place", panicPlace(project, test.stack), test.want)
 		})
 	}
 }
