@@ -11,75 +11,99 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// isDerived reports whether the conversion computes the Boolean at path from those that a rule
-// equates it with. Then its false in sent changes even without defaults, and survives with
-// other values of those fields.
+// isDerived reports whether the conversion computes the Boolean at path from other fields, as a CEL
+// rule entitles it to. sent is an object whose false at path has come back as true.
+//
+// For example, under the rule self.tls == has(self.secret), the other version needs no field tls.
+// The conversion can set tls to true whenever there is a secret. An object with tls: false and a
+// secret then comes back with tls: true. That is no bug, because the rule forbids such an object.
+//
+// This package does not evaluate rules, so it recognizes the case by two experiments.
 func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, path string) (bool, error) {
-	zeroed := presentFields(sent, t.own)[path]
-	if zeroed[0].schema.Type != "boolean" {
-		return false, nil // a rule such as self.a != self.b does not determine a number
+	// There are several fields at path if it leads into a list or a map. They share one schema.
+	sentFields := presentFields(sent, t.own)[path]
+	candidate := sentFields[0]
+	if candidate.schema.Type != "boolean" {
+		return false, nil // a rule such as self.adminPort != self.port does not determine a number
 	}
 
-	survivesIn := func(got *unstructured.Unstructured) bool {
-		return replacement(presentFields(got, t.own)[path], len(zeroed)) == nil
+	keepsFalse := func(got *unstructured.Unstructured) bool {
+		gotFields := presentFields(got, t.own)[path]
+		return replacement(gotFields, len(sentFields)) == nil
 	}
 
-	_, plain, err := t.withoutDefaults(ctx, sent)
-	if err != nil || survivesIn(plain) {
+	// First, convert without defaults. If false survives now, then a default has replaced it, and
+	// the conversion has not computed it.
+	_, got, err := t.withoutDefaults(ctx, sent)
+	if err != nil {
 		return false, ignoreRejection(err)
 	}
+	if keepsFalse(got) {
+		return false, nil
+	}
 
-	for _, variant := range t.equatedVariants(sent, zeroed[0]) {
+	// Second, turn off the other fields of the rule, such as the secret. If false survives with one
+	// of these objects, then it follows those fields.
+	for _, variant := range t.withRelatedFieldsOff(sent, candidate) {
 		got, err := convertThrough(ctx, t.convert, variant, t.other, t.own)
-		if ignoreRejection(err) != nil {
+		if isRejection(err) {
+			continue
+		}
+		if err != nil {
 			return false, err
 		}
-		if err == nil && survivesIn(got) {
+		if keepsFalse(got) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// equatedVariants returns copies of sent in which the fields that a rule equates with derived are
-// changed one after the other. Each copy keeps the earlier changes.
-func (t trip) equatedVariants(sent *unstructured.Unstructured, derived field) (variants []*unstructured.Unstructured) {
-	sent = sent.DeepCopy()
-	sources := map[string][]field{}
-	eachField(sent.Object, t.own.Schema.OpenAPIV3Schema, "", func(f field) {
+// withRelatedFieldsOff returns copies of sent, each of which tries one value for one of the fields
+// that a rule equates with derived.
+//
+// A field keeps its last value in all later copies. Under the rule
+// self.tls == (has(self.issuer) || has(self.secret)), the first copy thus lacks the issuer, and the
+// second lacks both fields. Only that second copy may have tls: false.
+func (t trip) withRelatedFieldsOff(sent *unstructured.Unstructured, derived field) []*unstructured.Unstructured {
+	// These fields point into draft, so setting one of them modifies draft.
+	draft := sent.DeepCopy()
+	fieldsByPath := map[string][]field{}
+	eachField(draft.Object, t.own.Schema.OpenAPIV3Schema, "", func(f field) {
 		if derived.isEquatedWith(f) {
-			sources[f.path] = append(sources[f.path], f)
+			fieldsByPath[f.path] = append(fieldsByPath[f.path], f)
 		}
 	})
 
-	for _, path := range slices.Sorted(maps.Keys(sources)) {
-		for _, value := range sources[path][0].valuesForOff() {
-			for _, f := range sources[path] {
-				f.object[f.name] = value
-				if value == nil {
-					delete(f.object, f.name)
-				}
-			}
-			variants = append(variants, sent.DeepCopy())
+	var variants []*unstructured.Unstructured
+	for _, path := range slices.Sorted(maps.Keys(fieldsByPath)) {
+		fields := fieldsByPath[path]
+		for _, value := range fields[0].valuesForOff() {
+			setAll(fields, value)
+			variants = append(variants, draft.DeepCopy())
 		}
 	}
 	return variants
 }
 
-// valuesForOff returns the JSON values with which the field may turn a feature off. nil
-// stands for its absence.
-func (f field) valuesForOff() (values []any) {
+// valuesForOff returns the valid JSON values with which the field might turn a feature off. The last
+// one is nil if the field can be left out.
+func (f field) valuesForOff() []any {
+	var values []any
 	switch {
 	case len(f.schema.Enum) > 0:
+		// The schema does not say which value means off. It may be "Disabled" or "None".
 		for _, value := range f.schema.Enum {
 			values = append(values, decode(value))
 		}
 	case f.schema.Type == "boolean":
-		values = []any{true, false}
-	case f.zero() != nil && !f.mayForbidZero():
-		values = []any{f.zero()}
+		// The field may be called "enabled" or "insecure".
+		values = append(values, true, false)
+	case f.isNumber() && !f.mayForbidZero():
+		values = append(values, f.zero())
 	}
 
+	// A field with a default is never absent, because the API server fills it in.
 	if !f.required && f.schema.Default == nil {
 		values = append(values, nil)
 	}

@@ -8,160 +8,146 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// changedByOtherDefaults returns a line for each value that is lost to a default in the other
-// version, whatever its field is called there. For example, retain: true may become wipe: false,
-// which Go omits.
+// changedByOtherDefaults returns a line for each value that is lost to a default of the other
+// version, even if the field has another name there.
+//
+// For example, a conversion turns retain: true into wipe: false. Go omits that false, and the API
+// server fills in the default of wipe, which is true. The object comes back without retain.
+//
+// Only the conversion knows that retain and wipe belong together. So this function uses probes: each
+// converts an object with and without the defaults, and reports what survives only without them.
 func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.Unstructured) ([]string, error) {
 	if !t.other.Storage && !t.other.Served {
-		return nil, nil // its defaults reach no new object
+		return nil, nil // no object is written in that version, so its defaults are never applied
 	}
 
-	lines, err := t.lostToDefaults(ctx, filled, "")
-	if ignoreRejection(err) != nil {
+	// First look at all values of filled at once.
+	lines, err := t.lostToDefaults(ctx, wholeObjectProbe(filled))
+	if err != nil {
 		return nil, err
 	}
+	filledIsIntact := len(lines) == 0
 
-	variants := t.renamedVariants(filled)
-	if len(lines) == 0 {
-		// The check above applied only some defaults. A true must survive all of them.
-		for _, path := range t.renamedTrues(filled) {
-			variants[path] = append(variants[path], filled)
+	// Then try the renamed Booleans and numbers one at a time.
+	renamed := t.renamedFields(filled)
+	for _, path := range slices.Sorted(maps.Keys(renamed)) {
+		f := renamed[path]
+
+		var probes []probe
+		if value, ok := f.otherValueToTry(); ok {
+			variant := filled.DeepCopy()
+			setAll(presentFields(variant, t.own)[path], value)
+			probes = append(probes, t.fieldProbe(variant, path))
 		}
-	}
 
-	for _, path := range slices.Sorted(maps.Keys(variants)) {
-		for _, variant := range variants[path] {
-			changed, err := t.lostToDefaults(ctx, variant, path)
-			if ignoreRejection(err) != nil {
+		// The probe of the whole object has left out some defaults, which can still replace a true.
+		// For example, paused: true may become replicas: 0, and then get the default of 1. Skip
+		// this after a finding above, which would often be reported a second time.
+		if filledIsIntact && f.value() == true && !f.dependsOnOthers() {
+			probes = append(probes, t.fieldProbe(filled, path))
+		}
+
+		for _, p := range probes {
+			lost, err := t.lostToDefaults(ctx, p)
+			if err != nil {
 				return nil, err
 			}
-			lines = append(lines, changed...)
+			lines = append(lines, lost...)
 		}
 	}
 	return lines, nil
 }
 
-// renamedTrues returns the paths that the other version lacks, and at which filled has a true that
-// is plainly valid.
-func (t trip) renamedTrues(filled *unstructured.Unstructured) (paths []string) {
+// renamedFields returns the Booleans and numbers of filled that the other version does not have at
+// the same path. For a path into a list or a map, it returns the field of the first item.
+func (t trip) renamedFields(filled *unstructured.Unstructured) map[string]field {
 	otherFields := declaredFields(t.other)
 
+	renamed := map[string]field{}
 	for path, fields := range presentFields(filled, t.own) {
-		if f := fields[0]; f.object[f.name] == true && !f.dependsOnOthers() && otherFields[path] == nil {
-			paths = append(paths, path)
+		if _, inBoth := otherFields[path]; !inBoth {
+			renamed[path] = fields[0]
 		}
 	}
-	return paths
+	return renamed
 }
 
-// renamedVariants maps each path that the other version lacks to a list with one copy of filled.
-// In the copy, a Boolean at that path is negated, and a number is 0.
-func (t trip) renamedVariants(filled *unstructured.Unstructured) map[string][]*unstructured.Unstructured {
-	variants := map[string][]*unstructured.Unstructured{}
-	otherFields := declaredFields(t.other)
-
-	for path, fields := range presentFields(filled, t.own) {
-		value, ok := fields[0].otherValue()
-		if !ok || otherFields[path] != nil {
-			continue
-		}
-		if isZero(value) && fields[0].defaultCanReplaceZero() {
-			continue // pathsToTry has it
-		}
-
-		variant := filled.DeepCopy()
-		for _, f := range presentFields(variant, t.own)[path] {
-			f.object[f.name] = value
-		}
-		variants[path] = append(variants[path], variant)
-	}
-	return variants
-}
-
-// otherValue returns the negation of a Boolean, or 0 for a number. ok reports whether that value is
-// new and plainly valid.
-func (f field) otherValue() (value any, ok bool) {
+// otherValueToTry returns a second value for a Boolean or a number: the negation, or 0. ok is false
+// if that value may be invalid, or is tried anyway.
+func (f field) otherValueToTry() (value any, ok bool) {
+	// A conversion need not preserve a value that no user can write.
 	if len(f.schema.Enum) > 0 || f.mayForbidZero() || f.dependsOnOthers() {
 		return nil, false
 	}
-	if current, isBool := f.object[f.name].(bool); isBool {
-		return !current, true
+
+	current, isBoolean := f.value().(bool)
+	hasMinimumOfZero := f.schema.Minimum != nil && *f.schema.Minimum == 0
+	switch {
+	case isBoolean:
+		value = !current
+	case hasMinimumOfZero && !isZero(f.value()):
+		value = f.zero()
+	default:
+		return nil, false // the number is 0 already, or 0 has no meaning for it, as for a port
 	}
-	return f.zero(), f.schema.Minimum != nil && *f.schema.Minimum == 0 && !isZero(f.object[f.name])
+
+	// If the field has a default of its own, ChangedZeros tries false or 0 in a later step.
+	if isZero(value) && f.defaultCanReplaceZero() {
+		return nil, false
+	}
+	return value, true
 }
 
-// lostToDefaults returns a line for each value of sent that survives the trip only without the
-// other version's defaults. If path is not empty, it looks only at that field.
-func (t trip) lostToDefaults(ctx context.Context, sent *unstructured.Unstructured, path string) ([]string, error) {
-	there, plain, err := t.withoutDefaults(ctx, sent)
-	if err != nil {
-		return nil, err
+// wholeObjectProbe looks for any value of sent that is lost or changed.
+//
+// It applies only the defaults that can replace false or 0. Others may rightly change a value: if
+// the other version has a field tag with a default, the image "nginx" comes back as "nginx:latest".
+func wholeObjectProbe(sent *unstructured.Unstructured) probe {
+	return probe{
+		sent:           sent,
+		appliesDefault: field.defaultCanHideZero,
+		findLosses: func(got *unstructured.Unstructured) []string {
+			return Lost(sent.Object, got.Object)
+		},
 	}
-	defaulted := setDefaults(there, t.other, path == "")
-	if len(defaulted) == 0 || len(t.lostAt(sent, plain, path)) > 0 {
-		return nil, nil
-	}
-
-	got, err := convertThrough(ctx, t.convert, there, t.own)
-	if err != nil {
-		return nil, err
-	}
-	lines := t.lostAt(sent, got, path)
-	for i := range lines {
-		lines[i] += fmt.Sprintf(" (%s has a default for %s)", t.other.Name, strings.Join(defaulted, ", "))
-	}
-	return lines, nil
 }
 
-// lostAt is like [Lost]. If path is not empty, it looks only at that Boolean or number, and accepts
-// that false or 0 is omitted.
-func (t trip) lostAt(sent, got *unstructured.Unstructured, path string) []string {
-	if path == "" {
-		return Lost(sent.Object, got.Object)
+// fieldProbe looks only at the Boolean or number at path, which must be true, false or 0 in sent.
+// It applies all defaults, because it does not notice what they do to other fields.
+func (t trip) fieldProbe(sent *unstructured.Unstructured, path string) probe {
+	sentFields := presentFields(sent, t.own)[path]
+	return probe{
+		sent:           sent,
+		appliesDefault: func(field) bool { return true },
+		findLosses: func(got *unstructured.Unstructured) []string {
+			return describeChange(sentFields, presentFields(got, t.own)[path])
+		},
 	}
+}
 
-	sentFields, gotFields := presentFields(sent, t.own)[path], presentFields(got, t.own)[path]
-	isSet := func(f field) bool { return !isZero(f.object[f.name]) }
-	if isSet(sentFields[0]) {
-		if !slices.ContainsFunc(gotFields, isSet) {
-			return []string{path + " changed from true to false"}
+// describeChange compares the fields at one path before and after a trip. It returns one line if
+// their meaning has changed, and none otherwise. A false or a 0 that comes back omitted has the same
+// meaning.
+func describeChange(sent, got []field) []string {
+	first := sent[0]
+
+	if isZero(first.value()) {
+		newValue := replacement(got, len(sent))
+		if newValue == nil {
+			return nil
 		}
-	} else if value := replacement(gotFields, len(sentFields)); value != nil {
-		return []string{fmt.Sprintf("%s changed from %v to %v", path, sentFields[0].zero(), value)}
+		return []string{fmt.Sprintf("%s changed from %v to %v", first.path, first.zero(), newValue)}
 	}
-	return nil
-}
 
-// defaultCanLoseValue reports whether the default may take the place of false or 0, also in a struct.
-// Other defaults may rightly complete a value, such as an image's tag.
-func (f field) defaultCanLoseValue() bool {
-	if f.schema.Default == nil {
-		return false
+	// A true was sent.
+	for _, f := range got {
+		if !isZero(f.value()) {
+			return nil
+		}
 	}
-	fields, isStruct := decode(*f.schema.Default).(map[string]any)
-	turnsOn := slices.Contains(slices.Collect(maps.Values(fields)), any(true))
-	return isStruct && len(fields) == 0 || turnsOn || f.defaultCanReplaceZero()
-}
-
-// setDefaults fills in the defaults of a version, and returns the sorted paths that got one. It
-// leaves out those that replace a forbidden false or 0, and with onlyLossy also the harmless ones.
-func setDefaults(object *unstructured.Unstructured, version Version, onlyLossy bool) []string {
-	paths := map[string]bool{}
-	eachField(object.Object, version.Schema.OpenAPIV3Schema, "", func(f field) {
-		if f.zero() != nil && f.mayForbidZero() || onlyLossy && !f.defaultCanLoseValue() {
-			return
-		}
-
-		wasAbsent := f.object[f.name] == nil
-		f.setDefault()
-		if wasAbsent && f.object[f.name] != nil {
-			paths[f.path] = true
-		}
-	})
-	return slices.Sorted(maps.Keys(paths))
+	return []string{first.path + " changed from true to false"}
 }

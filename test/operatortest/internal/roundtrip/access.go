@@ -1,0 +1,34 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package roundtrip
+
+import "errors"
+
+// value returns the field's JSON value, or nil if its object has none.
+func (f field) value() any {
+	return f.object[f.name]
+}
+
+// isNumber reports whether the schema declares an integer or a floating-point number.
+func (f field) isNumber() bool {
+	return f.schema.Type == "integer" || f.schema.Type == "number"
+}
+
+// setAll gives each field the JSON value. As in a JSON merge patch, nil removes the field.
+func setAll(fields []field, value any) {
+	for _, f := range fields {
+		if value == nil {
+			delete(f.object, f.name)
+		} else {
+			f.object[f.name] = value
+		}
+	}
+}
+
+// isRejection reports whether err says that the conversion has refused an object. Any other error
+// means that the request has failed, as when the webhook does not answer.
+func isRejection(err error) bool {
+	var rejection Rejection
+	return errors.As(err, &rejection)
+}

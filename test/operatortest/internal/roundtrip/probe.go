@@ -1,0 +1,108 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package roundtrip
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// A probe is an experiment that shows whether the defaults of the other version damage an object.
+type probe struct {
+	// sent is the object to convert, in its own version.
+	sent *unstructured.Unstructured
+
+	// appliesDefault selects the fields of the other version that get their defaults.
+	appliesDefault func(field) bool
+
+	// findLosses returns a line for each value of sent that is missing or changed in got.
+	findLosses func(got *unstructured.Unstructured) []string
+}
+
+// lostToDefaults runs a probe. It returns a line for each value that survives the trip only without
+// the other version's defaults, such as "retain is lost (v2 has a default for wipe)".
+//
+// If the conversion rejects the object, there are no lines and no error. The object has made-up
+// values, and a rejection loses no data.
+func (t trip) lostToDefaults(ctx context.Context, p probe) ([]string, error) {
+	inOtherVersion, gotWithoutDefaults, err := t.withoutDefaults(ctx, p.sent)
+	if err != nil {
+		return nil, ignoreRejection(err)
+	}
+	if len(p.findLosses(gotWithoutDefaults)) > 0 {
+		return nil, nil // the conversion itself loses the value, so no default is to blame
+	}
+
+	defaultedPaths := setDefaults(inOtherVersion, t.other, p.appliesDefault)
+	if len(defaultedPaths) == 0 {
+		return nil, nil
+	}
+	gotWithDefaults, err := convertThrough(ctx, t.convert, inOtherVersion, t.own)
+	if err != nil {
+		return nil, ignoreRejection(err)
+	}
+
+	// It is unknown which of the defaults has caused a loss, so each line names all of them.
+	cause := fmt.Sprintf("%s has a default for %s", t.other.Name, strings.Join(defaultedPaths, ", "))
+	var lines []string
+	for _, loss := range p.findLosses(gotWithDefaults) {
+		lines = append(lines, fmt.Sprintf("%s (%s)", loss, cause))
+	}
+	return lines, nil
+}
+
+// setDefaults gives the selected fields of object their defaults if they are absent, as the API
+// server does. It returns the sorted paths of the fields that got one.
+func setDefaults(object *unstructured.Unstructured, version Version, selected func(field) bool) []string {
+	defaulted := map[string]bool{}
+	eachField(object.Object, version.Schema.OpenAPIV3Schema, "", func(f field) {
+		if f.value() != nil || !selected(f) {
+			return
+		}
+
+		// If this version forbids 0, as with a minimum of 1, it could not have stored a 0. A
+		// pointer would not help then, so the default is not to blame.
+		isBooleanOrNumber := f.zero() != nil
+		if isBooleanOrNumber && f.mayForbidZero() {
+			return
+		}
+
+		f.setDefault()
+		if f.value() != nil {
+			defaulted[f.path] = true
+		}
+	})
+	return slices.Sorted(maps.Keys(defaulted))
+}
+
+// defaultCanHideZero reports whether the field's default may take the place of a false or a 0 that
+// Go has omitted. That value may also be inside a struct, which omitzero then omits as a whole.
+func (f field) defaultCanHideZero() bool {
+	if f.schema.Default == nil {
+		return false
+	}
+
+	structDefault, isStruct := decode(*f.schema.Default).(map[string]any)
+	if !isStruct {
+		return f.defaultCanReplaceZero()
+	}
+
+	// The default {} makes the API server fill in the defaults of the struct's own fields.
+	if len(structDefault) == 0 {
+		return true
+	}
+
+	// A default such as {wipe: true} takes the place of {wipe: false}.
+	for _, value := range structDefault {
+		if value == true {
+			return true
+		}
+	}
+	return false
+}
