@@ -8,5 +8,6 @@
 // during some step, take the log's [State] before and after the step, and compare the two.
 //
 // Responses are used instead of requests because they show what was stored. A patch that sets a
-// field to the value that it already has is therefore no change.
+// field to the value that it already has is therefore no change. The price is that a patch through
+// PartialObjectMetadata shows only what it has changed in the metadata.
 package written

@@ -25,6 +25,10 @@ type Request struct {
 
 	Code     int    // the HTTP status of the response
 	Response []byte // the body of the response, in JSON
+
+	// Kind is the kind of Resource. It is needed only if Response is a PartialObjectMetadata, which
+	// does not say what it is the metadata of.
+	Kind schema.GroupVersionKind
 }
 
 // ignoredResources are written anew by every process of a correct operator: it records events, and
@@ -40,24 +44,44 @@ func (r Request) isIgnored() bool {
 	return r.Subresource != "" || slices.Contains(ignoredResources, r.Resource)
 }
 
-// storedObject returns the object in the response. It returns false if the request has stored
-// nothing.
-func (r Request) storedObject() (*unstructured.Unstructured, bool) {
+// A storedObject is an object as the API server has stored it.
+type storedObject struct {
+	*unstructured.Unstructured
+
+	// onlyMetadata is true if the operator has asked for a PartialObjectMetadata. The object then
+	// has its real kind, but lacks all fields outside its metadata.
+	onlyMetadata bool
+}
+
+// partialKind is the kind of a response that has only the metadata of an object.
+var partialKind = schema.GroupKind{Group: metav1.GroupName, Kind: "PartialObjectMetadata"}
+
+// result returns the object in the response. It returns false if the request has stored nothing, or
+// if the object's kind is unknown.
+func (r Request) result() (storedObject, bool) {
 	if r.DryRun {
-		return nil, false
+		return storedObject{}, false
 	}
 
 	obj := &unstructured.Unstructured{}
 	if err := obj.UnmarshalJSON(r.Response); err != nil {
-		return nil, false
+		return storedObject{}, false
 	}
 
 	// Only a stored object has a UID. The Status of a failed request has none, and neither has the
 	// answer to a question such as a TokenReview.
 	if obj.GetUID() == "" {
-		return nil, false
+		return storedObject{}, false
 	}
-	return obj, true
+
+	if obj.GroupVersionKind().GroupKind() != partialKind {
+		return storedObject{Unstructured: obj}, true
+	}
+	if r.Kind.Empty() {
+		return storedObject{}, false
+	}
+	obj.SetGroupVersionKind(r.Kind)
+	return storedObject{Unstructured: obj, onlyMetadata: true}, true
 }
 
 // invalidFields returns a text for each field that the response calls invalid, such as
