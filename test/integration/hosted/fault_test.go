@@ -26,7 +26,7 @@ var plans = flag.Int("plans", 8, "how many plans TestFaults tries; 0 means all")
 // TestFaults creates, resizes and deletes a Database. Explore runs these steps once without faults,
 // and then once for each plan: a fault, such as a crash or a lost response, at one request to the
 // API server or the provider. In each run, the provider must create exactly one database for each
-// Database object, and have none left at the end.
+// Database object, resize it, and have none left at the end.
 //
 // A failure prints the command that repeats its plan. To cover more, add a step, also to the copy
 // in docs/outside.md.
@@ -38,6 +38,14 @@ func TestFaults(t *testing.T) {
 	fake := &provider.Fake{}
 	server := httptest.NewServer(fake)
 	defer server.Close()
+
+	isResized := func(context.Context, client.Client) error {
+		databases := fake.Databases()
+		if len(databases) != 1 || databases[0].Gigabytes != 20 {
+			return fmt.Errorf("the provider has %+v, want one database of 20 GB", databases)
+		}
+		return nil
+	}
 
 	fault.Explore(t, env, fault.Scenario{
 		Options: managerOptions(),
@@ -60,6 +68,7 @@ func TestFaults(t *testing.T) {
 			fault.Create(credentials),
 			fault.Create(db),
 			fault.Patch(db, `{"spec":{"gigabytes":20}}`),
+			isResized,
 			fault.Delete(db),
 		},
 		Reset: fake.Reset,
