@@ -13,6 +13,7 @@ import (
 )
 
 // Every page must be reachable: the README links to the table of contents, which lists each page.
+// It leaves the pages of the patterns to the table in docs/patterns.md.
 func TestContentsListEachPageOnce(t *testing.T) {
 	const contents = "docs/README.md"
 	if !strings.Contains(readText(t, "README.md"), "]("+contents+")") {
@@ -22,8 +23,9 @@ func TestContentsListEachPageOnce(t *testing.T) {
 	// Count the links in the section "Pages", which ends at the next heading.
 	_, table, _ := strings.Cut(readText(t, contents), "\n## Pages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
+	patterns, _, _ := strings.Cut(readText(t, "docs/patterns.md"), "\n## ")
 	linkCount := map[string]int{}
-	for _, match := range link.FindAllStringSubmatch(table, -1) {
+	for _, match := range link.FindAllStringSubmatch(table+patterns, -1) {
 		linkCount[path.Join("docs", match[1])]++
 	}
 
@@ -33,7 +35,7 @@ func TestContentsListEachPageOnce(t *testing.T) {
 			continue
 		}
 		if linkCount[page] != 1 {
-			t.Errorf("the section Pages of %s has %d entries for %s, want one", contents, linkCount[page], page)
+			t.Errorf("%s and docs/patterns.md have %d entries for %s, want one", contents, linkCount[page], page)
 		}
 	}
 }

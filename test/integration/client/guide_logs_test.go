@@ -17,7 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// logsOf reads the log of a pod's container. docs/controllers.md links to it.
+// logsOf reads the log of a pod's container. docs/troubleshooting.md links to it.
 func logsOf(ctx context.Context, mgr cluster.Cluster, pod *corev1.Pod, container string) ([]byte, error) {
 	pods, err := apiutil.RESTClientForGVK(corev1.SchemeGroupVersion.WithKind("Pod"), false, false,
 		mgr.GetConfig(), serializer.NewCodecFactory(mgr.GetScheme()), mgr.GetHTTPClient())

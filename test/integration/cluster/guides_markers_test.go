@@ -27,7 +27,7 @@ var installPools = sync.OnceValue(func() error {
 	return err
 })
 
-// newPool returns an object of the kind that has the markers of docs/controllers.md.
+// newPool returns an object of the kind that has the markers of docs/api-types.md.
 func newPool(t *testing.T, ttl string) *unstructured.Unstructured {
 	harness.Must(t, installPools())
 	return &unstructured.Unstructured{Object: map[string]any{
