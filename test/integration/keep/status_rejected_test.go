@@ -6,12 +6,15 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
 // If the server rejects the status of a failed reconcile, the object must not go on showing
@@ -71,6 +74,62 @@ func TestRejectedStatusEndsReady(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The server answers a request above its limit of 3 MiB with the status 413.
+func TestStatusTooLargeForARequestEndsReady(t *testing.T) {
+	f := newFixture(t)
+
+	f.wantRejectedAddressToEndReady(strings.Repeat("x", 3<<20), "Request entity too large")
+}
+
+// etcd has a lower limit of 1.5 MiB, and its error has the status 500.
+func TestStatusTooLargeForEtcdEndsReady(t *testing.T) {
+	f := newFixture(t)
+	tooLarge := strings.Repeat("x", 1600<<10)
+	probe := &Site{ObjectMeta: f.named("probe"), Spec: SiteSpec{Image: tooLarge}}
+	if liveClient.Create(t.Context(), probe) == nil {
+		t.Skip("the embedded server lacks etcd's size limit: make test-stock runs this test")
+	}
+
+	f.wantRejectedAddressToEndReady(tooLarge, "request is too large")
+}
+
+// A webhook chooses the code of its denial, even one that usually means a conflict or a busy server.
+func TestDeniedStatusEndsReady(t *testing.T) {
+	const deniedAddress, denial = "denied.example.com", "the address is not allowed"
+	for _, code := range []int32{400, 403, 404, 409, 429, 500, 503, 504} {
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			f := newFixture(t)
+			f.installWebhook("UPDATE", "sites/status", func(_ context.Context, req admission.Request) admission.Response {
+				if strings.Contains(string(req.Object.Raw), deniedAddress) {
+					return admission.Errored(code, errors.New(denial))
+				}
+				return admission.Allowed("")
+			})
+			f.patchWebhookForAllGroups()
+			f.waitUntilTrue("the webhook is active", func() bool {
+				probe := f.site.DeepCopy()
+				probe.Status.Address = deniedAddress
+				return liveClient.Status().Update(t.Context(), probe, client.DryRunAll) != nil
+			})
+
+			f.wantRejectedAddressToEndReady(deniedAddress, denial)
+		})
+	}
+}
+
+// wantRejectedAddressToEndReady makes the Site ready, and then runs work that sets an address which
+// the server rejects, and fails. The Site must keep its old address, and must no longer be ready.
+func (f *fixture) wantRejectedAddressToEndReady(address, wantError string) {
+	f.Helper()
+	f.must(f.reconcileStatus(liveClient, func(status *SiteStatus) { status.Address = "a.example.com" }, nil))
+
+	err := f.reconcileStatus(liveClient, func(status *SiteStatus) { status.Address = address }, errors.New("down"))
+
+	f.wantError(err, wantError)
+	f.wantConditions(reconciling("Retrying"))
+	expect.Equal(f, "address", f.site.Status.Address, "a.example.com")
 }
 
 // reconcileStatus runs keep.Status with work that calls change and returns workErr. Afterwards,

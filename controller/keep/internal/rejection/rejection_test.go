@@ -216,6 +216,7 @@ func TestAdviceDestroysNoData(t *testing.T) {
 		{kind: "Secret", wantAdvice: "undo"},
 		{kind: "Service", wantAdvice: "delete", wantDelete: true},
 		{kind: "Deployment.apps", wantAdvice: "delete", wantDelete: true},
+		{kind: "RoleBinding.rbac.authorization.k8s.io", wantAdvice: "keep.Replace", wantDelete: true},
 	}
 	for _, tc := range tests {
 		t.Run(tc.kind, func(t *testing.T) {

@@ -1,0 +1,44 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/children"
+)
+
+// A Change describes what a method of [Children] has done to one child. See Children.OnChange.
+type Change struct {
+	// Owner is the object that was passed to the method.
+	Owner client.Object
+
+	// Child has the child's kind, and a copy of its metadata. For a deletion, that is the metadata
+	// from before the write.
+	Child *metav1.PartialObjectMetadata
+
+	// Action says what has happened to the child.
+	Action Action
+}
+
+// An Action says how a child was changed.
+type Action string
+
+// The actions of a [Change].
+const (
+	Created Action = "created"
+	Updated Action = "updated"
+	Deleted Action = "deleted"
+)
+
+// reportChanges passes the changes of a finished call to OnChange. Waiting until then ensures that
+// a slow or panicking function cannot come between the deletion and the creation of a replacement.
+func (ch Children) reportChanges(ctx context.Context, owner client.Object, set *children.Set) {
+	for _, change := range set.Changes() {
+		ch.OnChange(ctx, Change{Owner: owner, Child: change.Child, Action: Action(change.Action)})
+	}
+}
