@@ -86,8 +86,8 @@ func (t trip) withRelatedFieldsOff(sent *unstructured.Unstructured, derived fiel
 	return variants
 }
 
-// valuesForOff returns the valid JSON values with which the field might turn a feature off. The last
-// one is nil if the field can be left out.
+// valuesForOff returns the valid JSON values with which the field might turn a feature off. The
+// last one is nil if the field can be left out.
 func (f field) valuesForOff() []any {
 	var values []any
 	switch {

@@ -18,8 +18,9 @@ import (
 // For example, a conversion turns retain: true into wipe: false. Go omits that false, and the API
 // server fills in the default of wipe, which is true. The object comes back without retain.
 //
-// Only the conversion knows that retain and wipe belong together. So this function uses probes: each
-// converts an object with and without the defaults, and reports what survives only without them.
+// Only the conversion knows that retain and wipe belong together. So this function uses probes:
+// each converts an object with and without the defaults, and reports what survives only without
+// them.
 func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.Unstructured) ([]string, error) {
 	if !t.other.Storage && !t.other.Served {
 		return nil, nil // no object is written in that version, so its defaults are never applied
@@ -130,8 +131,8 @@ func (t trip) fieldProbe(sent *unstructured.Unstructured, path string) probe {
 }
 
 // describeChange compares the fields at one path before and after a trip. It returns one line if
-// their meaning has changed, and none otherwise. A false or a 0 that comes back omitted has the same
-// meaning.
+// their meaning has changed, and none otherwise. A false or a 0 that comes back omitted has the
+// same meaning.
 func describeChange(sent, got []field) []string {
 	first := sent[0]
 

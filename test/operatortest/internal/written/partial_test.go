@@ -20,16 +20,17 @@ var (
 	configMapKind = schema.GroupVersionKind{Version: "v1", Kind: "ConfigMap"}
 )
 
-// secretWrite returns a write that has the whole Secret named a as its response. annotations are the
-// members of a JSON object.
+// secretWrite returns a write that has the whole Secret named a as its response. annotations are
+// the members of a JSON object.
 func secretWrite(uid, annotations string) Request {
 	const format = `{"apiVersion": "v1", "kind": "Secret",
 		"metadata": {"name": "a", "uid": %q, "annotations": {%s}}, "data": {"token": "eA=="}}`
 	return Request{Code: http.StatusOK, Response: fmt.Appendf(nil, format, uid, annotations)}
 }
 
-// metadataWrite is like secretWrite for an object of any kind, but the response has only the metadata.
-// The API server responds in this form to a create, an update or a patch that asks for it.
+// metadataWrite is like secretWrite for an object of any kind, but the response has only the
+// metadata. The API server responds in this form to a create, an update or a patch that asks for
+// it.
 func metadataWrite(kind schema.GroupVersionKind, uid, annotations string) Request {
 	const format = `{"apiVersion": "meta.k8s.io/v1", "kind": "PartialObjectMetadata",
 		"metadata": {"name": "a", "uid": %q, "annotations": {%s}}}`
