@@ -55,6 +55,9 @@ func warnOfProject(cmd *cobra.Command) {
 	for _, line := range p.Config.Warnings() {
 		cmd.PrintErrln(line)
 	}
+	for _, entry := range p.StaleEntries() {
+		cmd.PrintErrf("warning: %s.\n", entry)
+	}
 }
 
 func newCommand() *cobra.Command {

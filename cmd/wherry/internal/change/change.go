@@ -76,6 +76,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 
 	p.WithoutKeep = !canUse(ctx, p.Files.Dir, "controller/keep", "Status")
 	p.WithoutOwnStatus = p.WithoutKeep || !canUse(ctx, p.Files.Dir, "controller/builder", "IgnoreOwnStatus")
+	stale := p.StaleEntries()
 	result, err := verb.Apply(ctx, p)
 	if err != nil {
 		return Report{}, err
@@ -95,7 +96,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 		}
 		manifestAdvice, err := manifestCheck.check(ctx)
 		if err != nil {
-			return cmp.Or(context.Cause(ctx), err)
+			return cmp.Or(context.Cause(ctx), blameStaleEntries(err, stale))
 		}
 		codeAdvice, err := codeCheck.check(ctx, result.LeftToUser)
 		result.Advice = append(result.Advice, warnings, manifestAdvice, codeAdvice)

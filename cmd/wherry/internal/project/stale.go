@@ -1,0 +1,95 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+)
+
+// A StaleEntry is an entry of the PROJECT file whose API group differs from that of its Go type.
+// A search and replace of the group leaves such entries, because PROJECT has the group in two
+// parts: storage.example.com is "group: storage" and "domain: example.com".
+type StaleEntry struct {
+	Entry       resource.Resource
+	GroupInCode string // from the marker +groupName
+	File        string // the Go file with that marker
+}
+
+// String describes the entry, and says how to correct it.
+func (s StaleEntry) String() string {
+	// Keep the entry's group if only the domain has changed. It may have several labels, and it
+	// names the directories of a project with several groups.
+	group := s.Entry.Group
+	domain, isSameGroup := strings.CutPrefix(s.GroupInCode, group+".")
+	if !isSameGroup {
+		group, domain, _ = strings.Cut(s.GroupInCode, ".")
+	}
+
+	remedy := fmt.Sprintf(`set "group: %s" and "domain: %s" in that entry`, group, domain)
+	hasGroupFolder := strings.HasPrefix(s.File, "api/"+s.Entry.Group+"/")
+	if hasGroupFolder && !isSameGroup {
+		remedy += fmt.Sprintf(", and rename the directories named %s to %s", s.Entry.Group, group)
+	}
+
+	// The search has missed these paths too, because they have the group with hyphens.
+	if s.Entry.HasDefaultingWebhook() || s.Entry.HasValidationWebhook() {
+		remedy += ", and check that the paths in its webhook markers have " + strings.ReplaceAll(s.GroupInCode, ".", "-")
+	}
+
+	return fmt.Sprintf("PROJECT lists %s %s in the group %s, but %s has %s: %s",
+		s.Entry.Kind, s.Entry.Version, s.Entry.QualifiedGroup(), s.File, s.GroupInCode, remedy)
+}
+
+// StaleEntries returns the entries whose group the user has renamed in the code, but not in
+// PROJECT. It leaves out an entry whose code it cannot find or read.
+func (p *Project) StaleEntries() []StaleEntry {
+	var stale []StaleEntry
+	for _, entry := range p.Config.Own() {
+		group, file := p.groupInCode(entry)
+		if group == "" {
+			continue
+		}
+
+		// Usually the listed entry is this one. If it is another, the user has deleted this
+		// entry's type, and what we have found is a kind of the same name in another group.
+		isListed := slices.ContainsFunc(p.Config.InGroup(group), func(other resource.Resource) bool {
+			return other.Kind == entry.Kind && other.Version == entry.Version
+		})
+		if !isListed {
+			stale = append(stale, StaleEntry{Entry: entry, GroupInCode: group, File: file})
+		}
+	}
+	return stale
+}
+
+// groupMarker matches the marker from which controller-gen takes the API group of a package.
+var groupMarker = regexp.MustCompile(`(?m)^//\s*\+groupName="?([^"\s]+)`)
+
+// groupInCode returns the API group of the package that declares the entry's type, and the file
+// that names the group. Both are empty if there is no such package or marker.
+func (p *Project) groupInCode(entry resource.Resource) (group, file string) {
+	// Try both layouts. findLayouts goes by the entry's group, so it can be wrong for a stale
+	// entry.
+	for _, groupFolder := range []string{entry.Group, ""} {
+		typesFile, err := p.declaring(Values{GroupFolder: groupFolder, Version: entry.Version, Kind: entry.Kind})
+		if err != nil || typesFile == nil {
+			continue
+		}
+
+		files, _ := p.GoFolder(path.Dir(typesFile.Name)) // declaring has just read them
+		for _, f := range files {
+			if match := groupMarker.FindSubmatch(f.Bytes()); match != nil {
+				return string(match[1]), f.Name
+			}
+		}
+		break
+	}
+	return "", ""
+}
