@@ -18,6 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/internal/httpserver"
+	"github.com/wherry-dev/wherry/internal/testbuild"
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
@@ -89,6 +90,9 @@ type DefaultServer struct {
 func (s *DefaultServer) init() {
 	s.setUp.Do(func() {
 		s.Options.setDefaults()
+		if testbuild.Enabled {
+			s.Options.adaptToTest()
+		}
 		s.log = log.Log.WithName("controller-runtime").WithName("webhook")
 		s.paths = map[string]bool{}
 		if s.listen == nil {

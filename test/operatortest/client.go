@@ -52,7 +52,7 @@ func newTestClient(running *rehearsal.Rehearsal, scheme *runtime.Scheme, report 
 
 // errStaleCRD is added to the error when the API server rejects a field of a typed object as
 // unknown.
-var errStaleCRD = errors.New("a field of the Go type is missing from its CRD: run make generate")
+var errStaleCRD = errors.New("a field of the Go type is missing from its CRD")
 
 // send calls request with the client that can handle obj, and adds advice if the API server rejects
 // an unknown field.
@@ -78,7 +78,7 @@ func (c *testClient) send(ctx context.Context, obj runtime.Object, request func(
 	if strings.Contains(err.Error(), "conversion webhook") {
 		return fmt.Errorf("%w: this field differs between versions; convert it in api/*/*_conversion.go or api/*/*/*_conversion.go", err)
 	}
-	return fmt.Errorf("%w: %w", err, errStaleCRD)
+	return fmt.Errorf("%w: %w: run %s", err, errStaleCRD, c.running.Layout().Generate())
 }
 
 func (c *testClient) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {

@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
 func webService() *corev1.Service {
@@ -33,7 +34,7 @@ func TestCheckConditions(t *testing.T) {
 	c := fake.NewClientBuilder().WithObjects(stored).Build()
 	checkReason := func(reason string) error {
 		matches := func(condition metav1.Condition) bool { return condition.Reason == reason }
-		return checkConditions(t.Context(), c, webService(), "lacks it", matches)
+		return checkConditions(t.Context(), c, webService(), missing.Layout{}, "lacks it", matches)
 	}
 
 	expect.ErrorIs(t, "current condition", checkReason("Current"), nil)
@@ -70,7 +71,7 @@ func TestCheckGone(t *testing.T) {
 func TestAdviceAboutAnUnwrittenStatus(t *testing.T) {
 	c := fake.NewClientBuilder().WithReturnManagedFields().Build()
 	hasAdvice := func() bool {
-		err := checkConditions(t.Context(), c, webService(), "is not Ready", nil)
+		err := checkConditions(t.Context(), c, webService(), missing.Layout{}, "is not Ready", nil)
 		return strings.Contains(fmt.Sprint(err), "Nothing has written its status")
 	}
 

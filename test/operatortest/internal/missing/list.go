@@ -4,6 +4,7 @@
 package missing
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ const (
 	notGenerated
 	notGranted
 	rolesOnly
+	ownRole
 	statusNote // has only its heading
 )
 
@@ -39,6 +41,8 @@ var headings = [...]string{
 		"Check the roles and bindings that make render prints:",
 	rolesOnly: "The manifests have no ClusterRole, so no RBAC marker can allow these requests.\n" +
 		"Restrict the operator to the namespaces of its Roles, or add a ClusterRole and bind it:",
+	ownRole: "The operator is missing permissions in its own namespace. Add them to a Role that is bound to it,\n" +
+		"such as the one in config/rbac/leader_election_role.yaml:",
 	statusNote: "Update and Patch do not write the status, even with that permission. If the call is meant to write it, remove the call:\n" +
 		"keep.Status writes what sync has set. Without keep.Status, call Status().Update or Status().Patch.",
 }
@@ -52,22 +56,29 @@ type entry struct {
 }
 
 // A List is an immutable set of things that a project lacks. The zero value is an empty list.
-type List struct{ entries map[entry]bool }
+type List struct {
+	entries map[entry]bool
+	layout  Layout // selects the headings
+}
 
 func listOf(entries ...entry) List {
-	l := List{map[entry]bool{}}
+	l := List{entries: map[entry]bool{}}
 	for _, e := range entries {
 		l.entries[e] = true
 	}
 	return l
 }
 
+// For returns l with advice for a project of the given layout.
+func (l List) For(layout Layout) List { return List{l.entries, layout} }
+
 // IsEmpty reports whether nothing is missing.
 func (l List) IsEmpty() bool { return len(l.entries) == 0 }
 
 // With returns the union of l and other.
 func (l List) With(other List) List {
-	return listOf(slices.AppendSeq(slices.Collect(maps.Keys(l.entries)), maps.Keys(other.entries))...)
+	union := listOf(slices.AppendSeq(slices.Collect(maps.Keys(l.entries)), maps.Keys(other.entries))...)
+	return union.For(cmp.Or(l.layout, other.layout))
 }
 
 // Without returns the entries of l that would still be missing once the user has added everything
@@ -75,7 +86,7 @@ func (l List) With(other List) List {
 func (l List) Without(other List) List {
 	return listOf(slices.DeleteFunc(slices.Collect(maps.Keys(l.entries)), func(e entry) bool {
 		return other.entries[e] || other.hasWider(e)
-	})...)
+	})...).For(l.layout)
 }
 
 // hasWider reports whether e is a marker that is redundant, because a different marker in l grants
@@ -104,12 +115,12 @@ func (l List) String() string {
 	}
 
 	var parts []string
-	for section, lines := range verbs {
+	for i, lines := range verbs {
 		if len(lines) == 0 {
 			continue
 		}
 
-		part := headings[section]
+		part := l.layout.heading(section(i))
 		for _, text := range slices.Sorted(maps.Keys(lines)) {
 			if text != "" { // the entry for statusNote has no text
 				part += "\n\t" + text + joinVerbs(lines[text])

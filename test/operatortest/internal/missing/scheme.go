@@ -36,7 +36,7 @@ func (p *Project) Group(importPath, function string, others []Group) (Group, boo
 		usedNames = append(usedNames, other.name)
 	}
 
-	source := p.text("cmd/main.go")
+	source := p.text(p.layout.MainFile())
 	// ParseFile returns a partial file rather than nil if the source has syntax errors.
 	file, _ := parser.ParseFile(token.NewFileSet(), "", source, parser.ImportsOnly)
 	for _, spec := range file.Imports {

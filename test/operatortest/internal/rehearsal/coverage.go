@@ -16,7 +16,7 @@ type Coverage struct {
 
 // coverageFlags returns the go build flags that enable coverage of the project's own packages.
 func (r *Rehearsal) coverageFlags(ctx context.Context) ([]string, error) {
-	module, err := output(ctx, r.options.Dir, "go", "list", "-buildvcs=false", "-f", "{{.Module.Path}}", "./cmd")
+	module, err := output(ctx, r.options.Dir, "go", "list", "-buildvcs=false", "-f", "{{.Module.Path}}", r.mainPackage())
 	if err != nil {
 		return nil, err
 	}

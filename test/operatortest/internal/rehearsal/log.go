@@ -33,8 +33,9 @@ type goType struct{ path, name string }
 // An operatorLog scans the output of one operator process for two mistakes in the project: types
 // that are missing from the scheme, and fields that are missing from a CRD.
 type operatorLog struct {
-	dir  string // the project's directory
-	fail func(error)
+	dir    string // the project's directory
+	layout missing.Layout
+	fail   func(error)
 
 	// incomplete is canceled, by markIncomplete, as soon as the scheme turns out to lack a type.
 	// That is the signal to rebuild and restart the operator.
@@ -62,8 +63,8 @@ func (l *operatorLog) read(line []byte) {
 		l.markIncomplete()
 	} else if match := schemeError.FindSubmatch(line); match != nil && l.incomplete.Err() == nil {
 		// No advice came first, so the type's package is unknown and a rebuild cannot add it.
-		l.fail(fmt.Errorf("the type %s is not in the operator's scheme: call its package's AddToScheme in cmd/main.go.\n%s",
-			match[1], schemeFieldAdvice))
+		l.fail(fmt.Errorf("the type %s is not in the operator's scheme: call its package's AddToScheme in %s.\n%s",
+			match[1], l.layout.MainFile(), schemeFieldAdvice(l.layout)))
 	} else if match := unknownField.FindSubmatch(line); match != nil {
 		l.checkField(string(match[1]) + string(match[2])) // one of the two groups is empty
 	}
@@ -73,7 +74,7 @@ func (l *operatorLog) read(line []byte) {
 // types but not in its CRDs, which means that the CRDs are out of date.
 func (l *operatorLog) checkField(name string) {
 	if !l.checkedFields[name] && missing.Read(l.dir).CRDsLack(name) {
-		l.fail(fmt.Errorf("the operator writes the field %s, which is not in its CRD: run make generate", name))
+		l.fail(fmt.Errorf("the operator writes the field %s, which is not in its CRD: run %s", name, l.layout.Generate()))
 	}
 	l.checkedFields[name] = true
 }

@@ -76,7 +76,7 @@ func TestLogEndsTheRun(t *testing.T) {
 // If a further call of AddToScheme cannot register a missing type, the error says why.
 func TestTypesThatNoLineAdds(t *testing.T) {
 	const registeredPackage = "github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
-	rehearsal := &Rehearsal{options: Options{Dir: exampleDir}}
+	rehearsal := &Rehearsal{options: Options{Dir: exampleDir}, manifests: &manifests{}}
 	errorByType := map[goType]string{
 		{path: registeredPackage, name: "Forgotten"}: "although AddToScheme is called",
 		{path: registeredPackage, name: "Website"}:   "Scheme: mgr.GetScheme()",

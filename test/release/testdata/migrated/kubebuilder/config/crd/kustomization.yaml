@@ -1,0 +1,2 @@
+resources:
+- bases/notes.example.org_memos.yaml

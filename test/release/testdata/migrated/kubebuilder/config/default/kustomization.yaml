@@ -1,0 +1,7 @@
+namespace: memo-system
+resources:
+- ../crd
+- ../rbac
+- ../manager
+- ../webhook
+- monitor.yaml

@@ -1,0 +1,4 @@
+resources:
+- account.yaml
+- role.yaml
+- leader_election_role.yaml

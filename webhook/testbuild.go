@@ -1,0 +1,19 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package webhook
+
+import "github.com/wherry-dev/wherry/internal/testbuild"
+
+// adaptToTest changes the options so that the server listens where package operatortest expects it,
+// with the certificate that the test's API server trusts. See package testbuild.
+func (o *Options) adaptToTest() {
+	if o.disabled() {
+		return
+	}
+
+	settings := testbuild.Read()
+	o.Host, o.Port = testbuild.Host, settings.WebhookPort
+	o.CertDir, o.CertName, o.KeyName = settings.CertDir, "tls.crt", "tls.key"
+	o.ClientCAName = "" // the test's API server has no client certificate
+}
