@@ -68,6 +68,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	if diagnostics == "" {
 		p.say("It builds.%s", code.envtestAdvice())
 		p.printTodo(slices.Concat(p.todo, code.findings))
+		p.printNextSteps(ctx, to)
 		return nil
 	}
 

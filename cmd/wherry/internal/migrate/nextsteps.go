@@ -1,0 +1,44 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+)
+
+// printNextSteps ends the output of a successful migration to target.
+func (p *project) printNextSteps(ctx context.Context, target origin.Origin) {
+	if target.Checkout != "" && !p.repositoryContains(ctx, target.Checkout) {
+		p.say("\nBefore you push:")
+		p.say("- go.mod points at the clone %s, which is outside your repository. "+
+			"Your CI and your colleagues need that clone too. Push it to a host that they can read, and add it as a submodule:",
+			target.Checkout)
+		p.say("    git submodule add URL third_party/wherry")
+		p.say(`    GOWORK=off go -C third_party/wherry/cmd/wherry build -o "$PWD/bin/wherry"`)
+		p.say("    bin/wherry pin")
+		p.say("  See docs/projects.md#share-a-project in Wherry's repository.")
+	}
+
+	p.say("\nOne test file runs the whole operator on a simulated cluster, with its own manifests and role.")
+	p.say("Copy it from compat/README.md#test-the-whole-operator in Wherry's repository.")
+}
+
+// repositoryContains reports whether path is inside the project's git repository. For a project
+// without one, it reports whether path is inside the project.
+func (p *project) repositoryContains(ctx context.Context, path string) bool {
+	top, err := tool.Run(ctx, p.dir, "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		top = p.dir
+	}
+
+	// Either path may lead through a symbolic link, as the temporary directory of macOS does.
+	top, topErr := filepath.EvalSymlinks(top)
+	path, pathErr := filepath.EvalSymlinks(path)
+	relative, relativeErr := filepath.Rel(top, path)
+	return topErr == nil && pathErr == nil && relativeErr == nil && filepath.IsLocal(relative)
+}
