@@ -15,88 +15,135 @@ import (
 // UnstableAdvice says why an operator may change a field again and again.
 const UnstableAdvice = "Look for the time, a random value or the order of a map. Store a generated value only once, as keep.Once does."
 
-// Restart returns an error if two restarts of the operator both change the same field.
-func Restart(ctx context.Context, target Target) (Report, error) {
-	o := &observer{Target: target}
-	err := o.checkRestart(ctx)
-	return o.Report, err
-}
-
-func (o *observer) checkRestart(ctx context.Context) error {
-	if err := o.begin(ctx); err != nil {
+// Restart returns an error if two restarts of the operator both change the same field. It adds its
+// other messages to report.
+func Restart(ctx context.Context, target Target, report *Report) error {
+	o := newObserver(target)
+	sample, err := o.awaitSample(ctx, report)
+	if err != nil {
 		return err
 	}
-	first, err := o.restart(ctx)
+	c := restartCheck{observer: o, report: report, sample: sample.status()}
+
+	afterFirst, err := c.restartOperator(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkExceptions(target.Except, afterFirst.writes); err != nil {
+		return err
+	}
+	firstChanges, err := c.changesBetween(ctx, sample.writes, afterFirst.writes)
+	if err != nil {
+		return err
+	}
+	if len(firstChanges) == 0 {
+		return nil
+	}
+
+	// One change proves nothing: the new process may have finished what the old one had put off
+	// with RequeueAfter. So see whether a second restart changes the same field.
+	afterSecond, err := c.restartOperator(ctx)
+	if err != nil {
+		return err
+	}
+	secondChanges, err := c.changesBetween(ctx, afterFirst.writes, afterSecond.writes)
 	if err != nil {
 		return err
 	}
 
-	for _, exception := range o.Except {
-		if !o.now.Has(exception) {
+	unstable := changedAgain(firstChanges, secondChanges)
+	if len(unstable) == 0 {
+		report.notef("Only the first of two restarts changed\n%s", written.Describe(firstChanges))
+		return nil
+	}
+	return fmt.Errorf("each restart of the operator changes\n%s\n%s\nIf that is intended, call: %s",
+		written.Describe(unstable), UnstableAdvice, target.callWith("CheckRestart", exceptionsFor(unstable)...))
+}
+
+// restartCheck holds what the steps of Restart share.
+type restartCheck struct {
+	observer
+	report *Report
+	sample status // the object's status before the first restart
+}
+
+// restartOperator starts a new process, and waits until that has done its work.
+func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
+	if err := c.Running.StopOperator(); err != nil {
+		return snapshot{}, err
+	}
+
+	// Most timestamps have whole seconds. Within the same second, the new process would write the
+	// same value as the old one.
+	nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
+	time.Sleep(time.Until(nextSecond))
+	if err := c.Running.RestartOperator(ctx); err != nil {
+		return snapshot{}, err
+	}
+
+	after, err := c.settle(ctx, snapshot{}, afterRestart, c.sample)
+	if err != nil {
+		return snapshot{}, fmt.Errorf("after a restart: %w", err)
+	}
+	if !after.reconciled {
+		c.report.warnf("was not reconciled after a restart, so CheckRestart has not checked its children. Check the controller's predicates.")
+	}
+	return after.snapshot, nil
+}
+
+// changesBetween returns the fields that the operator has changed, without the test's exceptions.
+func (c restartCheck) changesBetween(ctx context.Context, before, after written.State) ([]written.Field, error) {
+	var changes []written.Field
+	for _, field := range after.ChangedSince(before) {
+		if slices.ContainsFunc(c.Except, field.IsWithin) {
+			continue
+		}
+
+		// Some operators create an object at startup to test a permission, and delete it again.
+		// That leaves no change behind.
+		stored, err := c.get(ctx, field.Key)
+		if err != nil {
+			return nil, err
+		}
+		if stored != nil {
+			changes = append(changes, field)
+		}
+	}
+	return changes, nil
+}
+
+// checkExceptions returns an error for an exception that matches none of the operator's writes,
+// because it is probably misspelt.
+func checkExceptions(exceptions []string, writes written.State) error {
+	for _, exception := range exceptions {
+		if !writes.Has(exception) {
 			return fmt.Errorf("the exception %q names nothing that the operator has written: "+
 				`use a kind, or a kind and a path without list indexes, such as "Secret.data.token"`, exception)
 		}
 	}
-	if len(first) == 0 {
-		return nil
-	}
-
-	// A single change may be the end of earlier work.
-	second, err := o.restart(ctx)
-	if err != nil {
-		return err
-	}
-	var unstable []written.Field
-	var exceptions []string
-	for _, field := range second {
-		if slices.ContainsFunc(first, func(f written.Field) bool { return f.Exception() == field.Exception() }) {
-			unstable, exceptions = append(unstable, field), append(exceptions, field.Exception())
-		}
-	}
-	if len(unstable) == 0 {
-		o.Notes = append(o.Notes, "Only the first of two restarts changed\n"+written.Describe(first))
-		return nil
-	}
-
-	slices.Sort(exceptions)
-	return fmt.Errorf("each restart of the operator changes\n%s\n%s\nIf that is intended, call: %s",
-		written.Describe(unstable), UnstableAdvice, o.callWith("CheckRestart", slices.Compact(exceptions)...))
+	return nil
 }
 
-// restart returns what a new process changes, less the exceptions.
-func (o *observer) restart(ctx context.Context) (changed []written.Field, err error) {
-	before := o.now.State
-	if err := o.Running.StopOperator(); err != nil {
-		return nil, err
-	}
-	// Most timestamps have whole seconds, so let the next one begin.
-	time.Sleep(time.Second - time.Duration(time.Now().Nanosecond()))
-	if err := o.Running.RestartOperator(ctx); err != nil {
-		return nil, err
-	}
+// changedAgain returns the fields in second that are also in first. It ignores the objects' names
+// and list indexes, so that it finds a Job that each process creates under a new name.
+func changedAgain(first, second []written.Field) []written.Field {
+	changedFirst := exceptionsFor(first)
 
-	o.now.Reconciles = 0
-	reconciled, err := o.settle(ctx, fewPolls, manyPolls)
-	if err != nil {
-		return nil, fmt.Errorf("after a restart: %w", err)
-	}
-	if !reconciled {
-		o.warn("was not reconciled after a restart, so CheckRestart has not checked its children. Check the controller's predicates.")
-	}
-
-	for _, field := range o.now.ChangedSince(before) {
-		if slices.ContainsFunc(o.Except, field.IsWithin) {
-			continue
-		}
-
-		// An object that the operator has deleted again, such as a probe, leaves no change.
-		stored, err := o.get(ctx, field.Key)
-		if err != nil {
-			return nil, err
-		}
-		if stored.GetUID() != "" {
-			changed = append(changed, field)
+	var again []written.Field
+	for _, field := range second {
+		if slices.Contains(changedFirst, field.Exception()) {
+			again = append(again, field)
 		}
 	}
-	return changed, nil
+	return again
+}
+
+// exceptionsFor returns the exceptions that cover fields, sorted and without duplicates.
+func exceptionsFor(fields []written.Field) []string {
+	var exceptions []string
+	for _, field := range fields {
+		exceptions = append(exceptions, field.Exception())
+	}
+	slices.Sort(exceptions)
+	return slices.Compact(exceptions)
 }

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -15,51 +14,104 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// status has the usual fields by which an operator reports its progress.
+// status has the usual fields by which an operator reports its progress. A kind may have any of
+// them, or none.
 type status struct {
-	ObservedGeneration int64
-	Conditions         []metav1.Condition
-	Phase              string
+	conditions []metav1.Condition
+	phase      string
 
-	// Both are false if the status names no generation.
-	isCurrent, isOutdated bool
+	// generation is that of the object. observedGeneration is the highest that the status or one of
+	// its conditions names, or zero if the operator reports none.
+	generation, observedGeneration int64
 }
 
-func statusOf(obj *unstructured.Unstructured) (s status) {
-	text, _ := json.Marshal(obj.Object["status"]) // it was read from JSON
-	_ = json.Unmarshal(text, &s)                  // a field of another type counts as missing
+// statusOf returns the status of obj, which is empty if obj is nil.
+func statusOf(obj *unstructured.Unstructured) status {
+	if obj == nil {
+		return status{}
+	}
 
-	observed := s.ObservedGeneration
-	for _, condition := range s.Conditions {
+	var fields struct {
+		ObservedGeneration int64
+		Conditions         []metav1.Condition
+		Phase              string
+	}
+	// Marshal cannot fail for a value that was decoded from JSON. Unmarshal fails for a field of
+	// another type, such as a numeric phase, but still fills in the other fields.
+	data, _ := json.Marshal(obj.Object["status"])
+	_ = json.Unmarshal(data, &fields)
+
+	observed := fields.ObservedGeneration
+	for _, condition := range fields.Conditions {
 		observed = max(observed, condition.ObservedGeneration)
 	}
-	s.isCurrent = observed > 0 && observed >= obj.GetGeneration()
-	s.isOutdated = observed > 0 && !s.isCurrent
-	return s
+	return status{conditions: fields.Conditions, phase: fields.Phase, generation: obj.GetGeneration(), observedGeneration: observed}
 }
 
-// isReady reports whether the condition Ready is true. A kind without that condition must have got
-// as far as its sample.
+// isCurrent reports whether the status is known to describe the latest spec.
+func (s status) isCurrent() bool {
+	return s.observedGeneration > 0 && s.observedGeneration >= s.generation
+}
+
+// isOutdated reports whether the status is known to describe an earlier spec. Without an observed
+// generation, a status is neither current nor outdated.
+func (s status) isOutdated() bool {
+	return s.observedGeneration > 0 && s.observedGeneration < s.generation
+}
+
+// showsProgress reports whether the status has conditions or a phase.
+func (s status) showsProgress() bool {
+	return len(s.conditions) > 0 || s.phase != ""
+}
+
+// isKnownUnready reports whether the status alone shows that the object is not ready.
+func (s status) isKnownUnready() bool {
+	return s.isOutdated() || (s.has("Ready") && !s.isTrue("Ready"))
+}
+
+// isReady reports whether the condition Ready is true. For a kind without that condition, the
+// sample shows what readiness looks like: the object must have the sample's phase, and each
+// condition that is true in the sample.
 func (s status) isReady(sample status) bool {
-	if s.isOutdated {
+	if s.isOutdated() {
 		return false
 	}
-	if apimeta.FindStatusCondition(slices.Concat(s.Conditions, sample.Conditions), "Ready") != nil {
-		return apimeta.IsStatusConditionTrue(s.Conditions, "Ready")
+	if s.has("Ready") || sample.has("Ready") {
+		return s.isTrue("Ready")
 	}
 
-	isLacking := func(c metav1.Condition) bool {
-		return c.Status == metav1.ConditionTrue && !apimeta.IsStatusConditionTrue(s.Conditions, c.Type)
+	for _, condition := range sample.conditions {
+		if condition.Status == metav1.ConditionTrue && !s.isTrue(condition.Type) {
+			return false
+		}
 	}
-	return s.Phase == sample.Phase && !slices.ContainsFunc(sample.Conditions, isLacking)
+	return s.phase == sample.phase
 }
 
-func (s status) isStalled() bool { return apimeta.IsStatusConditionTrue(s.Conditions, "Stalled") }
+// isFinal reports whether the operator says that it has finished with the latest spec, because the
+// object is either ready or stalled.
+func (s status) isFinal(sample status) bool {
+	return s.isCurrent() && (s.isReady(sample) || s.isTrue("Stalled"))
+}
 
+func (s status) has(conditionType string) bool {
+	return apimeta.FindStatusCondition(s.conditions, conditionType) != nil
+}
+
+func (s status) isTrue(conditionType string) bool {
+	return apimeta.IsStatusConditionTrue(s.conditions, conditionType)
+}
+
+// String describes the status in one line, such as: Ready=False "the Secret is missing".
 func (s status) String() string {
-	var parts []string
-	for _, c := range s.Conditions {
-		parts = append(parts, fmt.Sprintf("%s=%s %q", c.Type, c.Status, cmp.Or(c.Message, c.Reason)))
+	if len(s.conditions) == 0 {
+		return cmp.Or(s.phase, "no conditions")
 	}
-	return cmp.Or(strings.Join(parts, ", "), s.Phase, "no conditions")
+
+	var parts []string
+	for _, condition := range s.conditions {
+		explanation := cmp.Or(condition.Message, condition.Reason)
+		parts = append(parts, fmt.Sprintf("%s=%s %q", condition.Type, condition.Status, explanation))
+	}
+	return strings.Join(parts, ", ")
 }

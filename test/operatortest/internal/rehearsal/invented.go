@@ -13,41 +13,76 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// ExcuseNames says that the test makes up names that contain text. No role needs to list those.
-func (r *Rehearsal) ExcuseNames(text string) { r.invented.Store(&text) }
-
-// isExcusedByName reports whether p is missing only because of a name that the test has made up.
-func (r *Rehearsal) isExcusedByName(p missing.Permission) bool {
-	invented := r.invented.Load()
-	if invented == nil {
-		return false
-	}
-	if strings.Contains(p.Verb+p.Group+p.Resource+p.Namespace+p.URL, *invented) {
-		return true
-	}
-
-	// Without a rule for some other name, the operator also lacks the verb for real ones.
-	return strings.Contains(p.Name, *invented) && r.manifests.allowsForSomeNames(p)
+// ExcuseNames says that the test makes up names that contain marker, and puts them into specs.
+// Missing then leaves out each permission that the operator lacks only because of such a name.
+//
+// For example, a role may allow patching only the ConfigMap "standard". If a spec names the
+// ConfigMap "invented", the API server forbids that request, but the role is still right.
+func (r *Rehearsal) ExcuseNames(marker string) {
+	r.invented.Store(&marker)
 }
 
-func (m *manifests) allowsForSomeNames(p missing.Permission) bool {
-	has := func(list []string, item string) bool {
-		return slices.Contains(list, item) || slices.Contains(list, "*")
+// isExcusedByName reports whether the operator lacks p only because of a name that the test has
+// made up.
+func (r *Rehearsal) isExcusedByName(p missing.Permission) bool {
+	marker := r.invented.Load()
+	if marker == nil {
+		return false // ExcuseNames has not been called
 	}
 
-	for _, object := range m.objects {
-		var role rbacv1.Role
-		if !strings.HasSuffix(object.GetKind(), "Role") || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &role) != nil {
+	// No role can foresee a made-up namespace. The other parts come from a spec if the operator
+	// creates roles with the rules that its users ask for.
+	for _, part := range []string{p.Namespace, p.Verb, p.Group, p.Resource, p.URL} {
+		if strings.Contains(part, *marker) {
+			return true
+		}
+	}
+
+	// A made-up object name is an excuse only if a role allows the request for other names.
+	// Otherwise the operator would lack the permission for a real name too.
+	return strings.Contains(p.Name, *marker) && r.manifests.allowsForListedNames(p)
+}
+
+// allowsForListedNames reports whether a role in the manifests allows the request p for the objects
+// that a rule lists in its resourceNames.
+func (m *manifests) allowsForListedNames(p missing.Permission) bool {
+	for _, rule := range m.rulesIn(p.Namespace) {
+		if len(rule.ResourceNames) == 0 {
 			continue
 		}
-
-		applies := role.Namespace == "" || role.Namespace == p.Namespace || role.Namespace == m.namespace && p.Namespace == missing.OwnNamespace
-		for _, rule := range role.Rules {
-			matches := has(rule.APIGroups, p.Group) && has(rule.Resources, p.Resource) && has(rule.Verbs, p.Verb)
-			if applies && matches && len(rule.ResourceNames) > 0 {
-				return true
-			}
+		if ruleCovers(rule.APIGroups, p.Group) && ruleCovers(rule.Resources, p.Resource) && ruleCovers(rule.Verbs, p.Verb) {
+			return true
 		}
 	}
 	return false
+}
+
+// rulesIn returns the rules of the manifests' ClusterRoles, and of their Roles in namespace. As in a
+// missing.Permission, namespace may be missing.OwnNamespace.
+func (m *manifests) rulesIn(namespace string) []rbacv1.PolicyRule {
+	if namespace == missing.OwnNamespace {
+		namespace = m.namespace
+	}
+
+	var rules []rbacv1.PolicyRule
+	for _, object := range m.objects {
+		if kind := object.GetKind(); kind != "Role" && kind != "ClusterRole" {
+			continue
+		}
+
+		// A ClusterRole has all fields of a Role, so one type serves for both.
+		var role rbacv1.Role
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &role); err != nil {
+			continue // a kind with the same name in another API group
+		}
+		if role.Namespace == "" || role.Namespace == namespace {
+			rules = append(rules, role.Rules...)
+		}
+	}
+	return rules
+}
+
+// ruleCovers reports whether a list in an RBAC rule has item, or the wildcard.
+func ruleCovers(list []string, item string) bool {
+	return slices.Contains(list, item) || slices.Contains(list, "*")
 }

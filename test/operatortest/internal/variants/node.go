@@ -11,125 +11,137 @@ import (
 	"strings"
 )
 
-// A node is a place in the spec.
+// loopbackAddress matches the address of a fake that the test has started, such as
+// "http://127.0.0.1:41873".
+var loopbackAddress = regexp.MustCompile(`\b127\.\d+\.\d+\.\d+|localhost|::1\b`)
+
+// A node is a place in the spec: the spec itself, a field of a struct, or an item of a list or a
+// map. It joins what the CRD, the Go type and the sample say about that place.
 type node struct {
-	path   string // without list indexes and map keys
+	parent *node  // nil for the spec itself
+	key    string // the field's name or the item's key in the parent; empty in a list
+	path   string // such as "spec.ports.name", without list indexes and map keys
+
 	schema schema
 	goType reflect.Type
-	value  any
-	put    func(any) any // returns the whole spec with another value here, or with none for nil
+	value  any // nil if the sample has none
 
+	// required says that the CRD does not allow leaving the field out.
 	required bool
-	foreign  bool // another project declares the field, as in an embedded PodSpec
-	invented bool // the sample lacks an enclosing value
-	pinned   bool // the value, or a part of it, must not change
+	// foreign says that another project declares the field, as for the fields of a PodSpec.
+	foreign bool
+	// invented says that the sample lacks the struct or the list that contains this place.
+	invented bool
 }
 
-// loopback matches the address of a fake. Without it, the operator might call the real service.
-var loopback = regexp.MustCompile(`\b127\.\d+\.\d+\.\d+|localhost|::1\b`)
+// specWith returns a copy of the whole spec that has value at n, or that lacks n if value is nil.
+// The only item of a list that has a node is the first.
+func (n node) specWith(value any) any {
+	if n.parent == nil {
+		return value
+	}
 
-// field returns a field of the struct n.
-func (g *generator) field(n node, name string) node {
-	fields, _ := n.value.(map[string]any)
-	f := node{
-		path:     strings.TrimPrefix(n.path+"."+name, "."),
+	if items, isList := n.parent.value.([]any); isList {
+		changed := slices.Clone(items)
+		changed[0] = value
+		return n.parent.specWith(changed)
+	}
+	return n.parent.specWith(withEntry(n.parent.entries(), n.key, value))
+}
+
+// entries returns the value of a struct or a map, or nil for anything else.
+func (n node) entries() map[string]any {
+	entries, _ := n.value.(map[string]any)
+	return entries
+}
+
+// items returns the value of a list, or nil for anything else.
+func (n node) items() []any {
+	items, _ := n.value.([]any)
+	return items
+}
+
+// fieldNames returns the names of a struct's fields in alphabetical order, or nil for anything else.
+func (n node) fieldNames() []string {
+	return slices.Sorted(maps.Keys(n.schema.Properties))
+}
+
+// field returns a field of the struct n. project is the result of projectOf.
+func (n node) field(name, project string) node {
+	goType, declaredIn := goField(n.goType, name)
+	return node{
+		parent:   &n,
+		key:      name,
+		path:     n.path + "." + name,
 		schema:   n.schema.Properties[name],
-		goType:   reflect.TypeFor[any](),
-		value:    fields[name],
-		put:      func(value any) any { return n.put(with(fields, name, value)) },
+		goType:   goType,
+		value:    n.entries()[name],
 		required: slices.Contains(n.schema.Required, name),
-		foreign:  true,
+		foreign:  !strings.HasPrefix(declaredIn+"/", project),
 		invented: n.invented,
 	}
-
-	isPort := name == "port" || strings.HasSuffix(name, "Port")
-	leadsToFake := loopback.MatchString(text(f.value)) || isPort && loopback.MatchString(text(fields))
-	holdsException := slices.ContainsFunc(g.except, func(path string) bool { return strings.HasPrefix(path+".", f.path+".") })
-	f.pinned = leadsToFake || holdsException
-
-	if owner := indirect(n.goType); owner.Kind() == reflect.Struct {
-		for _, field := range reflect.VisibleFields(owner) {
-			if tag, _, _ := strings.Cut(field.Tag.Get("json"), ","); tag == name {
-				declarer := indirect(owner.FieldByIndex(field.Index[:len(field.Index)-1]).Type)
-				f.goType, f.foreign = field.Type, !strings.HasPrefix(declarer.PkgPath()+"/", g.project)
-			}
-		}
-	}
-	return f
 }
 
-// projectOf returns the prefix of all import paths in the project that declares the kind t.
-func projectOf(t reflect.Type) string {
-	path := t.PkgPath() + "/"
-	if i := strings.LastIndex(path, "/api/"); i >= 0 {
-		return path[:i+1]
-	}
-	return path
+// hasItems reports whether n is a list or a map.
+func (n node) hasItems() bool {
+	return itemSchema(&n.schema) != nil
 }
 
 // newItem returns an item for the list or map n, without a value.
 func (n node) newItem() node {
-	n.schema, n.value = *itemSchema(&n.schema), nil
-	if t := indirect(n.goType); t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
-		n.goType = t.Elem()
-	}
-	return n
+	return node{parent: &n, path: n.path, schema: *itemSchema(&n.schema), goType: goItem(n.goType), invented: n.invented}
 }
 
-// firstItem returns false unless n is a list or a map with items.
-func (n node) firstItem() (node, bool) {
-	if itemSchema(&n.schema) == nil {
-		return node{}, false
-	}
-
+// firstItem returns the first item of the list or map n. Its value is nil if there is none.
+func (n node) firstItem() node {
 	first := n.newItem()
-	if items, _ := n.value.([]any); len(items) > 0 {
-		first.value, first.put = items[0], func(value any) any { return n.put(append([]any{value}, items[1:]...)) }
+	if items := n.items(); len(items) > 0 {
+		first.value = items[0]
 	}
-	if entries, _ := n.value.(map[string]any); len(entries) > 0 {
-		key := slices.Sorted(maps.Keys(entries))[0]
-		first.value, first.put = entries[key], func(value any) any { return n.put(with(entries, key, value)) }
+	if entries := n.entries(); len(entries) > 0 {
+		keys := slices.Sorted(maps.Keys(entries))
+		first.key = keys[0]
+		first.value = entries[first.key]
 	}
-	return first, first.value != nil
+	return first
 }
 
 // defaultValue returns what the API server stores if the field is left out, or nil.
-func (n node) defaultValue() any { return decode(n.schema.Default) }
+func (n node) defaultValue() any {
+	return fromSchema(n.schema.Default)
+}
 
-// itemSchema returns nil unless s describes a list or a map.
+// pointsToFake reports whether the field n holds a loopback address, or is the port beside one. If
+// a variant left that out, the operator might fall back to the real service.
+func (n node) pointsToFake() bool {
+	if n.key == "port" || strings.HasSuffix(n.key, "Port") {
+		return loopbackAddress.MatchString(toJSON(n.parent.value))
+	}
+	return loopbackAddress.MatchString(toJSON(n.value))
+}
+
+// itemSchema returns the schema of the items of a list or a map, or nil for anything else.
 func itemSchema(s *schema) *schema {
 	switch {
 	case s.Items != nil:
 		return s.Items.Schema
 	case s.AdditionalProperties != nil:
 		return s.AdditionalProperties.Schema
+	default:
+		return nil
 	}
-	return nil
 }
 
+// hasField reports whether s has a field with a path such as "spec.ports.name".
 func hasField(s *schema, path string) bool {
 	if item := itemSchema(s); item != nil {
 		return hasField(item, path)
 	}
-	name, below, isNested := strings.Cut(path, ".")
-	field, ok := s.Properties[name]
-	return ok && (!isNested || hasField(&field, below))
-}
 
-// with returns a copy of entries that has value under key, or lacks key if value is nil.
-func with(entries map[string]any, key string, value any) map[string]any {
-	changed := map[string]any{}
-	maps.Copy(changed, entries)
-	changed[key] = value
-	if value == nil {
-		delete(changed, key)
+	name, rest, isNested := strings.Cut(path, ".")
+	field, exists := s.Properties[name]
+	if !exists {
+		return false
 	}
-	return changed
-}
-
-func indirect(t reflect.Type) reflect.Type {
-	if t.Kind() == reflect.Pointer {
-		return t.Elem()
-	}
-	return t
+	return !isNested || hasField(&field, rest)
 }

@@ -43,13 +43,17 @@ func describe(t *testing.T, properties, sample string, except ...string) (lines 
 	var value map[string]any
 	expect.ErrorIs(t, "schema", yaml.Unmarshal([]byte("properties: {spec: {type: object, properties: {"+properties+"}}}"), &root), nil)
 	expect.ErrorIs(t, "sample", yaml.Unmarshal([]byte("spec: {"+sample+"}"), &value), nil)
-	before := text(value)
+	before := toJSON(value)
 
 	all, untouched, err := Of(value["spec"], &root, reflect.TypeFor[object](), except)
 
-	expect.Equal(t, "sample afterwards", text(value), before)
+	expect.Equal(t, "sample afterwards", toJSON(value), before)
 	for _, v := range all {
-		lines = append(lines, v.Name+map[bool]string{true: "*"}[v.OnlyOmits]+" "+text(v.Spec))
+		name := v.Name
+		if v.OnlyOmits {
+			name += "*"
+		}
+		lines = append(lines, name+" "+toJSON(v.Spec))
 	}
 	for _, path := range untouched {
 		lines = append(lines, "untouched "+path)

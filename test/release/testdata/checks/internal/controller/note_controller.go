@@ -12,8 +12,10 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/controllerutil"
 
 	"example.com/shop/api/v1alpha1"
+	"example.com/shop/internal/planted"
 )
 
 // +kubebuilder:rbac:groups=shop.example.com,resources=notes,verbs=get;list;watch
@@ -34,7 +36,11 @@ func (r *NoteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	}
 
 	child := &corev1.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: note.Namespace, Name: note.Name}}
-	_, err := ctrl.CreateOrUpdate(ctx, r.Client, child, func() error {
+	createOrChange := controllerutil.CreateOrUpdate
+	if planted.Is("patch that the role lacks") {
+		createOrChange = controllerutil.CreateOrPatch
+	}
+	_, err := createOrChange(ctx, r.Client, child, func() error {
 		child.Data = map[string]string{"text": note.Spec.Description}
 		return ctrl.SetControllerReference(&note, child, r.Scheme())
 	})

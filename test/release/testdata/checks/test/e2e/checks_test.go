@@ -21,6 +21,8 @@ import (
 	"example.com/shop/api/v1alpha1"
 )
 
+// createAndCheck runs both checks, with the exceptions that the variables RESTART_EXCEPT and
+// SPECS_EXCEPT list.
 func createAndCheck(t *testing.T, operator *operatortest.Operator, obj client.Object) {
 	must(t, operator.Create(t.Context(), obj))
 	operator.WaitForCondition(t, obj, "Ready")
@@ -49,8 +51,8 @@ func TestHosted(t *testing.T) {
 	createAndCheck(t, operator, readSample(t, "hosted.yaml", &api.Database{}))
 }
 
-// TestExceptions runs without FailOnPanic.
-func TestExceptions(t *testing.T) {
+// TestStoreWithExceptions also differs from the generated test in that it lacks FailOnPanic.
+func TestStoreWithExceptions(t *testing.T) {
 	options := operatortest.Options{Dir: "../..", Scheme: schemeOf(t, v1alpha1.AddToScheme), WaitTimeout: 30 * time.Second}
 	operator := operatortest.Start(t, options)
 	createAndCheck(t, operator, readSample(t, "shop_v1alpha1_store.yaml", &v1alpha1.Store{}))

@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -19,22 +18,48 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/predicate"
 
 	"example.com/shop/api/v1alpha1"
+	"example.com/shop/internal/planted"
 )
 
-// +kubebuilder:rbac:groups=shop.example.com,resources=stores,verbs=patch
+// +kubebuilder:rbac:groups=shop.example.com,resources=stores,verbs=get;list;watch;patch
+// +kubebuilder:rbac:groups=shop.example.com,resources=stores/status,verbs=patch
+// +kubebuilder:rbac:groups=shop.example.com,resources=stores/finalizers,verbs=update
 // +kubebuilder:rbac:groups="",resources=podtemplates,resourceNames=standard,verbs=patch
 
-// mistake selects a bug, so that one build serves all cases. Without it, the reconciler is correct.
-var mistake = os.Getenv("MISTAKE")
+// confidential begins each value that changes. The test checks that no failure shows such a value.
+const confidential = "confidential-"
 
-var processID = "hidden-" + rand.Text()
+var processID = confidential + rand.Text()
 
-func (r *StoreReconciler) syncStore(ctx context.Context, obj *v1alpha1.Store) (ctrl.Result, error) {
+// StoreReconciler keeps a StatefulSet and a retained password for each Store.
+type StoreReconciler struct{ client.Client }
+
+func (r *StoreReconciler) SetupWithManager(mgr ctrl.Manager) error {
+	onlyLabelled := builder.WithPredicates(predicate.NewPredicateFuncs(isLabelled))
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&v1alpha1.Store{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(ownerOfSecret), onlyLabelled).
+		Complete(r)
+}
+
+func (r *StoreReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var obj v1alpha1.Store
+	if err := r.Get(ctx, req.NamespacedName, &obj); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	return keep.Status(ctx, r.Client, &obj, r.sync)
+}
+
+func (r *StoreReconciler) sync(ctx context.Context, obj *v1alpha1.Store) (ctrl.Result, error) {
 	cleanUp := func() error {
-		if mistake == "cleanup" && obj.Spec.LogLevel == "" {
+		if planted.Is("cleanup needs logLevel") && obj.Spec.LogLevel == "" {
 			return keep.Waiting("Stuck", "the cleanup needs a log level")
 		}
 		return nil
@@ -43,7 +68,7 @@ func (r *StoreReconciler) syncStore(ctx context.Context, obj *v1alpha1.Store) (c
 		return ctrl.Result{}, err
 	}
 
-	if obj.Spec.TLS && obj.Spec.Certificate == nil && mistake != "switch" {
+	if obj.Spec.TLS && obj.Spec.Certificate == nil && !planted.Is("tls needs certificate") {
 		return ctrl.Result{}, keep.Stalled("NoCertificate", "tls needs a certificate")
 	}
 
@@ -57,9 +82,9 @@ func (r *StoreReconciler) syncStore(ctx context.Context, obj *v1alpha1.Store) (c
 
 	var password client.Object = &corev1.Secret{
 		ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
-		Data:       map[string][]byte{"password": []byte("hidden-" + rand.Text())},
+		Data:       map[string][]byte{"password": []byte(confidential + rand.Text())},
 	}
-	if mistake != "password" {
+	if !planted.Is("new password in each reconcile") {
 		password = keep.With(password, keep.Once, keep.Retain)
 	}
 
@@ -84,12 +109,12 @@ func storeServer(obj *v1alpha1.Store) *appsv1.StatefulSet {
 	server.Spec.Template.Labels = labels
 	server.Spec.Template.Spec.Containers = []corev1.Container{storeContainer(obj.Spec)}
 
-	switch mistake {
-	case "seconds":
-		server.Spec.Template.Annotations = map[string]string{"started": fmt.Sprint("hidden-", time.Now().Unix())}
-	case "nanoseconds":
-		server.Spec.Template.Annotations = map[string]string{"started": fmt.Sprint("hidden-", time.Now().UnixNano())}
-	case "process":
+	switch {
+	case planted.Is("time in seconds"):
+		server.Spec.Template.Annotations = map[string]string{"started": fmt.Sprint(confidential, time.Now().Unix())}
+	case planted.Is("time in nanoseconds"):
+		server.Spec.Template.Annotations = map[string]string{"started": fmt.Sprint(confidential, time.Now().UnixNano())}
+	case planted.Is("value of the process"):
 		server.Spec.Template.Annotations = map[string]string{"started": processID}
 	}
 
@@ -97,7 +122,7 @@ func storeServer(obj *v1alpha1.Store) *appsv1.StatefulSet {
 		claim := corev1.PersistentVolumeClaim{ObjectMeta: ctrl.ObjectMeta{Name: "data"}}
 		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 		claim.Spec.StorageClassName = storage.Class
-		if storage.Size != nil || mistake != "size" {
+		if storage.Size != nil || !planted.Is("no default size") {
 			claim.Spec.Resources.Requests = corev1.ResourceList{"storage": *cmp.Or(storage.Size, new(resource.MustParse("1Gi")))}
 		}
 		server.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{claim}
@@ -113,10 +138,10 @@ func storeContainer(spec v1alpha1.StoreSpec) corev1.Container {
 		Args:            append([]string{"--log=" + spec.LogLevel}, spec.Args...),
 		Ports:           []corev1.ContainerPort{{ContainerPort: cmp.Or(spec.Port, 80)}},
 	}
-	if spec.Resources != nil || mistake == "resources" {
+	if spec.Resources != nil || planted.Is("nil resources") {
 		container.Resources = *spec.Resources
 	}
-	if mistake == "tag" {
+	if planted.Is("image needs a tag") {
 		container.Args = append(container.Args, strings.Split(spec.Image, ":")[1])
 	}
 	if spec.TLS {
@@ -126,11 +151,14 @@ func storeContainer(spec v1alpha1.StoreSpec) corev1.Container {
 }
 
 func isLabelled(secret client.Object) bool {
-	return mistake != "map" || secret.GetLabels()["absent"][0] == 'y'
+	if planted.Is("panics in event handlers") {
+		return secret.GetLabels()["absent"][0] == 'y'
+	}
+	return true
 }
 
 func ownerOfSecret(_ context.Context, secret client.Object) []ctrl.Request {
-	if mistake == "map" {
+	if planted.Is("panics in event handlers") {
 		_ = secret.GetOwnerReferences()[0]
 	}
 	return nil

@@ -6,12 +6,12 @@ package v1alpha1
 import (
 	"context"
 	"errors"
-	"os"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/webhook/admission"
 
 	"example.com/shop/api/v1alpha1"
+	"example.com/shop/internal/planted"
 )
 
 // +kubebuilder:webhook:path=/validate-shop-example-com-v1alpha1-store,mutating=false,failurePolicy=fail,sideEffects=None,groups=shop.example.com,resources=stores,verbs=update;delete,versions=v1alpha1,name=store.shop.example.com,admissionReviewVersions=v1
@@ -27,7 +27,7 @@ func (storeValidator) ValidateCreate(context.Context, *v1alpha1.Store) (admissio
 }
 
 func (storeValidator) ValidateUpdate(_ context.Context, _, obj *v1alpha1.Store) (admission.Warnings, error) {
-	if os.Getenv("MISTAKE") == "webhook" && *obj.Spec.Replicas > 10 {
+	if planted.Is("nil replicas in the webhook") && *obj.Spec.Replicas > 10 {
 		return nil, errors.New("too many replicas")
 	}
 	return nil, nil

@@ -1,0 +1,56 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
+)
+
+// A summary says what CheckSpecs has tried, and what it has skipped.
+type summary struct {
+	trials      []*trial
+	beyondLimit []variants.Variant
+	untouched   []string // the fields for which there is no variant
+}
+
+// tried returns the number of variants that have reached the operator.
+func (s summary) tried() int {
+	count := 0
+	for _, t := range s.trials {
+		if t.wasReconciled() {
+			count++
+		}
+	}
+	return count
+}
+
+// String returns the summary for the test's log.
+func (s summary) String() string {
+	var notReconciled, beyondLimit []string
+	for _, t := range s.trials {
+		if !t.wasReconciled() {
+			notReconciled = append(notReconciled, t.variant.Name)
+		}
+	}
+	for _, v := range s.beyondLimit {
+		beyondLimit = append(beyondLimit, v.Name)
+	}
+
+	text := fmt.Sprintf("CheckSpecs tried %d of %d variants.", s.tried(), len(s.trials)+len(s.beyondLimit))
+	text += section("Rejected, defaulted or not reconciled", notReconciled)
+	text += section(fmt.Sprintf("Beyond the limit of %d", len(s.trials)), beyondLimit)
+	text += section("Left unchanged, because of an exception, a loopback address or their type", s.untouched)
+	return text
+}
+
+// section returns a sentence that lists items, or "" if there are none.
+func section(heading string, items []string) string {
+	if len(items) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" %s: %s.", heading, strings.Join(items, "; "))
+}

@@ -1,0 +1,136 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
+)
+
+// A trial is a variant with the outcomes of trying it.
+type trial struct {
+	variant          variants.Variant
+	update, creation outcome
+}
+
+// An outcome says what has happened to a variant as an update, or as a new object. It is the zero
+// value if that step has not run.
+type outcome struct {
+	reconciled   bool // the API server has stored the variant, and the operator has then reconciled
+	changedChild bool // the operator has created or changed an object
+}
+
+// newTrials returns a trial for each of the first limit variants.
+func newTrials(all []variants.Variant, limit int) []*trial {
+	var trials []*trial
+	for _, v := range all[:min(len(all), limit)] {
+		trials = append(trials, &trial{variant: v})
+	}
+	return trials
+}
+
+// wasReconciled reports whether the variant has reached the operator in either way.
+func (t *trial) wasReconciled() bool {
+	return t.update.reconciled || t.creation.reconciled
+}
+
+// needsCreation reports whether a new object can show more than the update has.
+func (t *trial) needsCreation() bool {
+	// Only a new object shows that an omission makes a child invalid. In an update, the API server
+	// may also reject a valid child, because one of its fields is immutable.
+	if t.variant.OnlyOmits {
+		return true
+	}
+
+	// If the update has changed nothing, the operator may use the field only to create a child.
+	return !t.update.changedChild
+}
+
+// tryUpdate gives the object the spec of v, lets the operator react, and changes the spec back.
+// Without an error, it leaves an object that is like the sample.
+func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome, error) {
+	before, err := c.observe(ctx)
+	if err != nil {
+		return outcome{}, err
+	}
+
+	changed, err := c.setSpec(ctx, before.obj, v.Spec)
+	if errors.Is(err, errRejected) {
+		return outcome{}, nil
+	}
+	if err != nil {
+		return outcome{}, err
+	}
+	if !changed {
+		return outcome{}, nil // a defaulting webhook has put the omitted value back
+	}
+
+	after, err := c.settle(ctx, before, untilReconciled, c.sample.status())
+	if err != nil {
+		return outcome{}, err
+	}
+	result := outcome{reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
+	return result, c.changeBack(ctx, v, after.snapshot)
+}
+
+// changeBack gives the sample's spec back to the object, which has that of v. Some changes cannot
+// be undone, such as a larger volume. In that case, it replaces the object.
+func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, before snapshot) error {
+	changed, err := c.setSpec(ctx, before.obj, c.ownSpec.Spec)
+	if err != nil && !errors.Is(err, errRejected) {
+		return fmt.Errorf("after the change back: %w", err)
+	}
+	if !changed {
+		return c.replaceWithSample(ctx, v)
+	}
+
+	after, err := c.settle(ctx, before, untilComplete, c.sample.status())
+	if err != nil {
+		return fmt.Errorf("after the change back: %w", err)
+	}
+	if !c.hasRecovered(after.snapshot) {
+		return c.replaceWithSample(ctx, c.ownSpec)
+	}
+	return nil
+}
+
+// tryCreation creates the object with the spec of v, lets the operator react, and deletes the
+// object again.
+func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcome, error) {
+	before, err := c.observe(ctx)
+	if err != nil {
+		return outcome{}, err
+	}
+
+	createdAt := time.Now()
+	err = c.create(ctx, v.Spec, before.writes)
+	if errors.Is(err, errRejected) {
+		return outcome{}, nil
+	}
+	if err != nil {
+		return outcome{}, err
+	}
+
+	quiet := untilReconciled
+	if v.OnlyOmits {
+		quiet = untilComplete
+	}
+	after, err := c.settle(ctx, before, quiet, c.sample.status())
+	if err != nil {
+		return outcome{}, err
+	}
+	result := outcome{reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
+
+	// An invented value may rightly make a child invalid, such as the pull policy "invented".
+	if v.OnlyOmits {
+		if err := c.checkChildrenAreValid(ctx, after.snapshot, createdAt); err != nil {
+			return result, err
+		}
+	}
+	return result, c.remove(ctx, v)
+}

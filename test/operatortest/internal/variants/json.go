@@ -1,0 +1,52 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package variants
+
+import (
+	"maps"
+	"reflect"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/util/json"
+)
+
+// toJSON encodes a part of a spec, with the keys of its maps in order.
+func toJSON(value any) string {
+	data, _ := json.Marshal(value) // cannot fail for the types that JSON is decoded into
+	return string(data)
+}
+
+// fromSchema decodes a default or an enum value of a CRD. It returns nil if raw is nil.
+func fromSchema(raw *apiextensionsv1.JSON) any {
+	if raw == nil {
+		return nil
+	}
+	var value any
+	_ = json.Unmarshal(raw.Raw, &value) // cannot fail, because raw is a part of a decoded CRD
+	return value
+}
+
+// asSeenBy returns, in JSON, what remains of value after the operator has decoded it into goType.
+// For example, a false in a field with omitempty disappears. ok is false if goType cannot hold the
+// value, as a resource.Quantity cannot hold a host name.
+func asSeenBy(goType reflect.Type, value any) (seen string, ok bool) {
+	typed := reflect.New(goType).Interface()
+	if err := json.Unmarshal([]byte(toJSON(value)), typed); err != nil {
+		return "", false
+	}
+	data, err := json.Marshal(typed)
+	return string(data), err == nil
+}
+
+// withEntry returns a copy of entries that has value under key, or that lacks key if value is nil.
+func withEntry(entries map[string]any, key string, value any) map[string]any {
+	changed := map[string]any{}
+	maps.Copy(changed, entries)
+	if value == nil {
+		delete(changed, key)
+	} else {
+		changed[key] = value
+	}
+	return changed
+}
