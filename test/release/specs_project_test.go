@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -25,10 +26,13 @@ const checksTestBinary = "bin/e2e.test"
 // that the wherry command has generated are unchanged.
 func newChecksProject(t *testing.T) string {
 	dir := newProject(t, "my shop", "--module example.com/shop --group shop.example.com --kind Shop")
-	shell(t, dir, "../wherry add kind Store")
+	for _, kind := range []string{"Broker", "Bucket", "Gateway", "Note", "Site", "Store", "Task"} {
+		shell(t, dir, "../wherry add kind "+kind)
+	}
+	for _, kind := range []string{"Plugin", "Zone"} {
+		shell(t, dir, "../wherry add kind --namespaced=false "+kind)
+	}
 	shell(t, dir, "../wherry add webhook Store")
-	shell(t, dir, "../wherry add kind Note")
-	shell(t, dir, "../wherry add kind Zone --namespaced=false")
 
 	must(t, fs.WalkDir(os.DirFS(checksFiles), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
@@ -48,7 +52,8 @@ func newChecksProject(t *testing.T) string {
 		write(t, filepath.Join(dir, name), read(t, source))
 	}
 
-	// Register the examples' reconcilers where wherry add would. See cmd/examples.go in checksFiles.
+	// Register the examples' reconcilers where wherry add would. See cmd/examples.go in
+	// checksFiles.
 	insertBefore(t, filepath.Join(dir, "cmd/main.go"), "// +kubebuilder:scaffold:builder", "utilruntime.Must(setUpExample(mgr))\n")
 
 	shell(t, dir, "go mod tidy")
@@ -67,14 +72,18 @@ type checkCase struct {
 	// The tests in checksFiles pass these exceptions to the checks. The generated ones pass none.
 	restartExcept, specsExcept []string
 
-	want []string // parts of the output, the warnings or the failure, depending on the table
+	// want has parts of the test's output. For a failure, they must be in the first ten lines.
+	want []string
+	// wantPrinted has a regular expression for each line that make test prints after a test that
+	// has passed. Those are the warnings, and the line about rejected variants.
+	wantPrinted []string
 }
 
 // A checkResult is how a checkCase has ended.
 type checkResult struct {
-	err      error  // nil if the project's test has passed
-	output   string // of go test
-	warnings string // what make test would print after the tests
+	err     error    // nil if the project's test has passed
+	output  string   // of go test
+	printed []string // the lines that make test would print after the tests
 }
 
 // run runs the case's test as make test would, with further flags.
@@ -96,7 +105,8 @@ func (tc checkCase) run(t *testing.T, dir string, flags ...string) checkResult {
 	)
 
 	output, err := cmd.CombinedOutput()
-	return checkResult{err: err, output: string(output), warnings: read(t, warningsFile)}
+	printed := slices.Collect(strings.Lines(read(t, warningsFile)))
+	return checkResult{err: err, output: string(output), printed: printed}
 }
 
 // placeOf returns the place of code in one of checksFiles, as "file:line".

@@ -6,6 +6,9 @@ package checks
 import (
 	"errors"
 	"fmt"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
@@ -16,6 +19,32 @@ import (
 // check. Rejecting a variant is a correct way to handle it.
 var errRejected = errors.New("the API server has rejected a request")
 
+// errNeverIdle says that the operator does not come to rest with the sample's spec. Each step of
+// the check would then use up its whole limit, until go test times out.
+var errNeverIdle = errors.New("the operator is never idle, even with the sample's spec")
+
+// busyAdvice names the usual reasons why an operator is busy all the time.
+const busyAdvice = "Its reconciles may be dialing a pod, which is only simulated, or each may start the next. " +
+	"Give the operator a fake of what it calls."
+
+// rejectedFields returns the fields of the spec that the API server has named in a rejection. A
+// webhook's denial usually names none.
+func rejectedFields(rejection error) []string {
+	response, ok := errors.AsType[*apierrors.StatusError](rejection)
+	if !ok || response.ErrStatus.Details == nil {
+		return nil
+	}
+
+	var fields []string
+	for _, cause := range response.ErrStatus.Details.Causes {
+		// A rule on the whole object has the field "<nil>".
+		if strings.HasPrefix(cause.Field, "spec") {
+			fields = append(fields, cause.Field)
+		}
+	}
+	return fields
+}
+
 // isTolerable reports whether a correct operator can cause err, so that it must not fail the test.
 // For example, a webhook may deny each deletion, and a cleanup may take longer than WaitTimeout.
 func isTolerable(err error) bool {
@@ -23,7 +52,7 @@ func isTolerable(err error) bool {
 		// If go test's -timeout has cut the wait short, the test cannot go on.
 		return !deadline.Near()
 	}
-	return errors.Is(err, errRejected)
+	return errors.Is(err, errRejected) || errors.Is(err, errNeverIdle)
 }
 
 // A stepError says during which step of CheckSpecs an error has happened.
@@ -33,8 +62,16 @@ type stepError struct {
 	err    error
 }
 
-// variantError returns the error for a step with v, with the advice on how to skip v.
+// variantError returns the error for a step with v, with the advice on how to skip v. It leaves v
+// out if any other variant would have ended in the same way.
 func variantError(target Target, v variants.Variant, err error) error {
+	if errors.Is(err, errNeverIdle) {
+		return err
+	}
+	if isTimeout(err) && deadline.Near() {
+		return &stepError{step: "CheckSpecs has run out of time", err: err}
+	}
+
 	advice := "Handle this spec, or let the CRD reject it. To skip this variant, call: " + target.callWith("CheckSpecs", v.Exception)
 	return &stepError{step: v.Name, advice: advice, err: err}
 }

@@ -6,8 +6,11 @@ package checks
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
@@ -15,7 +18,28 @@ import (
 // checkChildrenAreValid returns an error if the operator could not create a child of the object
 // that was created at createdAt, because the child is invalid.
 func (c *specCheck) checkChildrenAreValid(ctx context.Context, now snapshot, createdAt time.Time) error {
-	var invalid []string
+	rejected, err := c.rejectedChildren(ctx, now, createdAt)
+	if err != nil {
+		return err
+	}
+	if len(rejected) > 0 {
+		return fmt.Errorf("the API server rejects the child %s", rejected[0])
+	}
+
+	problem, err := c.namelessChild(ctx, now)
+	if err != nil {
+		return err
+	}
+	if problem != "" {
+		return fmt.Errorf("a child is invalid: %s", problem)
+	}
+	return nil
+}
+
+// rejectedChildren describes each child that the API server has rejected since createdAt, and that
+// is still missing. The result is sorted, so that each run names the same child first.
+func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdAt time.Time) ([]string, error) {
+	var rejected []string
 	for rejection, lastSeen := range now.writes.Rejections {
 		_, sampleHadIt := c.sample.writes.Rejections[rejection]
 		if sampleHadIt || lastSeen.Before(createdAt) {
@@ -24,28 +48,66 @@ func (c *specCheck) checkChildrenAreValid(ctx context.Context, now snapshot, cre
 
 		kind, err := c.Client.RESTMapper().KindFor(rejection.Resource.WithVersion(""))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		child := written.Key{GroupVersionKind: kind, NamespacedName: rejection.Name}
-		if c.isMissing(ctx, child) {
-			invalid = append(invalid, fmt.Sprintf("%s: %s", child, rejection.Causes))
+		if c.isMissing(ctx, child, lastSeen, now.writes) {
+			rejected = append(rejected, fmt.Sprintf("%s: %s", child, rejection.Causes))
 		}
 	}
 
-	if len(invalid) == 0 {
-		return nil
-	}
-	// Name the same child in each run, whatever the order of the map.
-	slices.Sort(invalid)
-	return fmt.Errorf("the API server rejects the child %s", invalid[0])
+	slices.Sort(rejected)
+	return rejected, nil
 }
 
 // isMissing reports whether a rejected child is known not to exist. If it does exist, the rejection
 // is harmless: a retry has worked, or the operator has only tried to change an immutable field.
-func (c *specCheck) isMissing(ctx context.Context, child written.Key) bool {
-	if child.Name == "" {
-		return true
+func (c *specCheck) isMissing(ctx context.Context, child written.Key, rejectedAt time.Time, writes written.State) bool {
+	if child.Name != "" {
+		stored, err := c.get(ctx, child)
+		return err == nil && stored == nil
 	}
-	stored, err := c.get(ctx, child)
-	return err == nil && stored == nil
+
+	// The child had no name, or the API server could not decode it. So any later object of its kind
+	// may be the successful retry.
+	for key, record := range writes.Objects {
+		if key.GroupKind() == child.GroupKind() && record.CreatedAt.After(rejectedAt) {
+			return false
+		}
+	}
+	return true
+}
+
+// namelessWrite matches the errors of package keep and of the client for a child without a name or
+// a namespace. It does not match a get with an empty name, which only means that an optional
+// reference is not set.
+var namelessWrite = regexp.MustCompile(
+	`the child has no name|has no namespace: set one` +
+		`|\b(apply|create|patch) \S+ "[^"]*": (resource name may not be empty|an empty namespace may not be set)`,
+)
+
+// namelessChild returns the operator's error about a child without a name or a namespace, or "" if
+// there is none. The request for such a child is never sent, so the audit log does not have it.
+func (c *specCheck) namelessChild(ctx context.Context, now snapshot) (string, error) {
+	if namelessWrite.MatchString(c.sample.status().String()) || namelessWrite.MatchString(c.sample.lastingError) {
+		return "", nil // this variant is not the cause
+	}
+
+	// Package keep does not retry such an error, but reports it in a condition.
+	stalled := apimeta.FindStatusCondition(now.status().conditions, "Stalled")
+	if now.status().isTrue("Stalled") && namelessWrite.MatchString(stalled.Message) {
+		return stalled.Message, nil
+	}
+
+	// Another operator returns the error. It must last, because the name may come from a status
+	// that is filled in a moment later.
+	failures := c.Running.FailuresOf(c.Object.Kind, c.Object.NamespacedName)
+	if !namelessWrite.MatchString(failures.Latest) {
+		return "", nil
+	}
+	lasting, err := c.lastingError(ctx, now)
+	if err != nil || !namelessWrite.MatchString(lasting) {
+		return "", err
+	}
+	return lasting, nil
 }

@@ -81,7 +81,7 @@ func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
 		return snapshot{}, err
 	}
 
-	after, err := c.settle(ctx, snapshot{}, afterRestart, c.sample)
+	after, err := c.settleOnSample(ctx, snapshot{}, afterRestart, c.sample)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("after a restart: %w", err)
 	}
@@ -101,7 +101,7 @@ func (c restartCheck) changesBetween(ctx context.Context, before, after written.
 
 		// Some operators create an object at startup to test a permission, and delete it again.
 		// That leaves no change behind.
-		stored, err := c.get(ctx, field.Key)
+		stored, err := c.getChild(ctx, field.Key)
 		if err != nil {
 			return nil, err
 		}

@@ -29,7 +29,8 @@ func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
 }
 
 // replaceWithSample removes the object, which has the spec of current. It then creates the sample
-// again, and waits until that is as ready as it was at the beginning.
+// again, and waits until that is as ready as it was at the beginning. If it does not get that far,
+// replaceWithSample warns, and later calls do not wait for it.
 func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Variant) error {
 	if err := c.remove(ctx, current); err != nil {
 		return err
@@ -42,19 +43,31 @@ func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Vari
 	if err := c.create(ctx, c.ownSpec.Spec, before.writes); err != nil {
 		return err
 	}
-	if _, err := c.settle(ctx, before, untilComplete, c.sample.status()); err != nil {
+	if _, err := c.settleOnSample(ctx, before, untilComplete, c.sample.status()); err != nil {
 		return err
 	}
 
-	_, err = c.waitUntil(ctx, "the object was created again with its own spec, but is not ready", c.hasRecovered)
-	return err
+	_, err = c.waitUntil(ctx, "it was created again with its own spec, but is not ready", c.hasRecovered)
+	if !isTolerable(err) {
+		return err
+	}
+
+	// The variants can still show a panic or an invalid child, so go on.
+	c.staysUnready = true
+	c.report.warnf("is not as before CheckSpecs: %v. If the test sets a child's status by hand, "+
+		"set it again for each new child, from a goroutine.", err)
+	return nil
 }
 
-// hasRecovered reports whether the object exists, and is ready if the sample was.
+// hasRecovered reports whether the object exists, and is ready if that can be expected.
 func (c *specCheck) hasRecovered(now snapshot) bool {
 	if now.isGone() || now.obj.GetDeletionTimestamp() != nil {
 		return false
 	}
+
 	sample := c.sample.status()
-	return sample.isKnownUnready() || now.isReady(sample)
+	if sample.isKnownUnready() || c.staysUnready {
+		return true
+	}
+	return now.isReady(sample)
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
+// RejectedPrefix begins each note about a variant that the API server has rejected.
+const RejectedPrefix = "Rejected"
+
 // A summary says what CheckSpecs has tried, and what it has skipped.
 type summary struct {
 	trials      []*trial
@@ -28,11 +31,22 @@ func (s summary) tried() int {
 	return count
 }
 
+// reportRejections counts the rejected variants in report, and adds a note with the reason for
+// each.
+func (s summary) reportRejections(report *Report) {
+	for _, t := range s.trials {
+		if t.wasRejected() {
+			report.Rejected++
+			report.notef("%s %s: %v", RejectedPrefix, t.variant.Name, t.creation.rejection)
+		}
+	}
+}
+
 // String returns the summary for the test's log.
 func (s summary) String() string {
 	var notReconciled, beyondLimit []string
 	for _, t := range s.trials {
-		if !t.wasReconciled() {
+		if !t.wasReconciled() && !t.wasRejected() {
 			notReconciled = append(notReconciled, t.variant.Name)
 		}
 	}
@@ -41,7 +55,7 @@ func (s summary) String() string {
 	}
 
 	text := fmt.Sprintf("CheckSpecs tried %d of %d variants.", s.tried(), len(s.trials)+len(s.beyondLimit))
-	text += section("Rejected, defaulted or not reconciled", notReconciled)
+	text += section("Defaulted or not reconciled", notReconciled)
 	text += section(fmt.Sprintf("Beyond the limit of %d", len(s.trials)), beyondLimit)
 	text += section("Left unchanged, because of an exception, a loopback address or their type", s.untouched)
 	return text

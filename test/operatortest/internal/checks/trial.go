@@ -21,8 +21,15 @@ type trial struct {
 // An outcome says what has happened to a variant as an update, or as a new object. It is the zero
 // value if that step has not run.
 type outcome struct {
-	reconciled   bool // the API server has stored the variant, and the operator has then reconciled
-	changedChild bool // the operator has created or changed an object
+	rejection    error // why the API server has rejected the variant, or nil
+	stored       bool  // the API server has accepted it, and has not turned it back into the sample
+	reconciled   bool  // the operator has then reconciled
+	changedChild bool  // the operator has created or changed an object
+}
+
+// storedOutcome returns the outcome of a variant that was stored after the snapshot before.
+func storedOutcome(before snapshot, after reaction) outcome {
+	return outcome{stored: true, reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
 }
 
 // newTrials returns a trial for each of the first limit variants.
@@ -37,6 +44,12 @@ func newTrials(all []variants.Variant, limit int) []*trial {
 // wasReconciled reports whether the variant has reached the operator in either way.
 func (t *trial) wasReconciled() bool {
 	return t.update.reconciled || t.creation.reconciled
+}
+
+// wasRejected reports whether the API server has accepted the variant in neither way. If it has
+// rejected only the update, the field is merely immutable.
+func (t *trial) wasRejected() bool {
+	return !t.update.stored && t.creation.rejection != nil
 }
 
 // needsCreation reports whether a new object can show more than the update has.
@@ -61,7 +74,7 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 
 	changed, err := c.setSpec(ctx, before.obj, v.Spec)
 	if errors.Is(err, errRejected) {
-		return outcome{}, nil
+		return outcome{rejection: err}, nil
 	}
 	if err != nil {
 		return outcome{}, err
@@ -71,17 +84,20 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 	}
 
 	after, err := c.settle(ctx, before, untilReconciled, c.sample.status())
+	if isTimeout(err) && before.activity.Busy {
+		// The operator was already busy before the update, so v is not the cause.
+		return outcome{}, fmt.Errorf("%w: %w", errNeverIdle, err)
+	}
 	if err != nil {
 		return outcome{}, err
 	}
-	result := outcome{reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
-	return result, c.changeBack(ctx, v, after.snapshot)
+	return storedOutcome(before, after), c.changeBack(ctx, v, after)
 }
 
 // changeBack gives the sample's spec back to the object, which has that of v. Some changes cannot
 // be undone, such as a larger volume. In that case, it replaces the object.
-func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, before snapshot) error {
-	changed, err := c.setSpec(ctx, before.obj, c.ownSpec.Spec)
+func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant reaction) error {
+	changed, err := c.setSpec(ctx, withVariant.obj, c.ownSpec.Spec)
 	if err != nil && !errors.Is(err, errRejected) {
 		return fmt.Errorf("after the change back: %w", err)
 	}
@@ -89,9 +105,14 @@ func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, before s
 		return c.replaceWithSample(ctx, v)
 	}
 
-	after, err := c.settle(ctx, before, untilComplete, c.sample.status())
+	after, err := c.settleOnSample(ctx, withVariant.snapshot, untilComplete, c.sample.status())
 	if err != nil {
 		return fmt.Errorf("after the change back: %w", err)
+	}
+
+	// One busy wait may be a long rollout. Two in a row, with different specs, will not end.
+	if withVariant.neverIdle && after.neverIdle {
+		return fmt.Errorf("%w. %s", errNeverIdle, busyAdvice)
 	}
 	if !c.hasRecovered(after.snapshot) {
 		return c.replaceWithSample(ctx, c.ownSpec)
@@ -110,7 +131,7 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 	createdAt := time.Now()
 	err = c.create(ctx, v.Spec, before.writes)
 	if errors.Is(err, errRejected) {
-		return outcome{}, nil
+		return outcome{rejection: err}, nil
 	}
 	if err != nil {
 		return outcome{}, err
@@ -124,7 +145,10 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 	if err != nil {
 		return outcome{}, err
 	}
-	result := outcome{reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
+	result := storedOutcome(before, after)
+	if after.neverIdle && c.sample.neverIdle {
+		return result, fmt.Errorf("%w. %s", errNeverIdle, busyAdvice)
+	}
 
 	// An invented value may rightly make a child invalid, such as the pull policy "invented".
 	if v.OnlyOmits {

@@ -57,8 +57,8 @@ func (m *manifests) allowsForListedNames(p missing.Permission) bool {
 	return false
 }
 
-// rulesIn returns the rules of the manifests' ClusterRoles, and of their Roles in namespace. As in a
-// missing.Permission, namespace may be missing.OwnNamespace.
+// rulesIn returns the rules of the manifests' ClusterRoles, and of their Roles in namespace. As in
+// a missing.Permission, namespace may be missing.OwnNamespace.
 func (m *manifests) rulesIn(namespace string) []rbacv1.PolicyRule {
 	if namespace == missing.OwnNamespace {
 		namespace = m.namespace

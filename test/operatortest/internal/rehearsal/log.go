@@ -31,7 +31,8 @@ var (
 type goType struct{ path, name string }
 
 // An operatorLog scans the output of one operator process for two mistakes in the project: types
-// that are missing from the scheme, and fields that are missing from a CRD.
+// that are missing from the scheme, and fields that are missing from a CRD. It also collects the
+// errors of reconcilers.
 type operatorLog struct {
 	dir    string // the project's directory
 	layout missing.Layout
@@ -43,6 +44,7 @@ type operatorLog struct {
 	markIncomplete context.CancelFunc
 
 	checkedFields map[string]bool // the names that checkField has already looked up
+	failures      failureLog
 
 	mu    sync.Mutex
 	types []goType // missing types that takeTypes has not returned yet
@@ -56,6 +58,8 @@ func newOperatorLog(dir string, fail func(error)) *operatorLog {
 
 // read scans one line of output.
 func (l *operatorLog) read(line []byte) {
+	l.failures.note(line)
+
 	if match := schemeAdvice.FindSubmatch(line); match != nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()

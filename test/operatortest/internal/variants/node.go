@@ -49,6 +49,20 @@ func (n node) specWith(value any) any {
 	return n.parent.specWith(withEntry(n.parent.entries(), n.key, value))
 }
 
+// valueIn returns what another spec has at n, or nil.
+func (n node) valueIn(spec any) any {
+	if n.parent == nil {
+		return spec
+	}
+
+	container := n.parent.valueIn(spec)
+	if items, isList := container.([]any); isList && len(items) > 0 {
+		return items[0]
+	}
+	entries, _ := container.(map[string]any)
+	return entries[n.key]
+}
+
 // entries returns the value of a struct or a map, or nil for anything else.
 func (n node) entries() map[string]any {
 	entries, _ := n.value.(map[string]any)
@@ -61,7 +75,8 @@ func (n node) items() []any {
 	return items
 }
 
-// fieldNames returns the names of a struct's fields in alphabetical order, or nil for anything else.
+// fieldNames returns the names of a struct's fields in alphabetical order, or nil for anything
+// else.
 func (n node) fieldNames() []string {
 	return slices.Sorted(maps.Keys(n.schema.Properties))
 }
@@ -130,6 +145,23 @@ func itemSchema(s *schema) *schema {
 	default:
 		return nil
 	}
+}
+
+// matchesAnywhere reports whether matches is true for s, or for a field or an item at any depth.
+func matchesAnywhere(s *schema, matches func(*schema) bool) bool {
+	if matches(s) {
+		return true
+	}
+	if item := itemSchema(s); item != nil {
+		return matchesAnywhere(item, matches)
+	}
+
+	for _, field := range s.Properties {
+		if matchesAnywhere(&field, matches) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasField reports whether s has a field with a path such as "spec.ports.name".

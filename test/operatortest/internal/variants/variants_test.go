@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -28,6 +29,17 @@ type spec struct {
 	Disks   []storage          `json:"disks,omitempty"`
 	ByName  map[string]storage `json:"byName,omitempty"`
 	Probe   *corev1.Probe      `json:"probe,omitempty"`
+
+	Backup   *backup             `json:"backup,omitempty"`
+	Backups  []backup            `json:"backups,omitempty"`
+	Modes    []string            `json:"modes,omitempty"`
+	MaxSurge *intstr.IntOrString `json:"maxSurge,omitempty"`
+}
+
+type backup struct {
+	Enabled *bool  `json:"enabled,omitempty"`
+	Bucket  string `json:"bucket,omitempty"`
+	URL     string `json:"url,omitempty"`
 }
 
 type storage struct {
@@ -36,8 +48,8 @@ type storage struct {
 
 const storageSchema = "{type: object, properties: {size: {x-kubernetes-int-or-string: true}}}"
 
-// describe returns a line for each variant. A star marks those whose children must be valid.
-func describe(t *testing.T, properties, sample string, except ...string) (lines []string, err error) {
+// derive calls Of for a spec with the given properties and sample, both in YAML without braces.
+func derive(t *testing.T, properties, sample string, except ...string) (all []Variant, untouched []string, err error) {
 	t.Helper()
 	var root schema
 	var value map[string]any
@@ -45,9 +57,16 @@ func describe(t *testing.T, properties, sample string, except ...string) (lines 
 	expect.ErrorIs(t, "sample", yaml.Unmarshal([]byte("spec: {"+sample+"}"), &value), nil)
 	before := toJSON(value)
 
-	all, untouched, err := Of(value["spec"], &root, reflect.TypeFor[object](), except)
+	all, untouched, err = Of(value["spec"], &root, reflect.TypeFor[object](), except)
 
 	expect.Equal(t, "sample afterwards", toJSON(value), before)
+	return all, untouched, err
+}
+
+// describe returns a line for each variant. A star marks those whose children must be valid.
+func describe(t *testing.T, properties, sample string, except ...string) (lines []string, err error) {
+	t.Helper()
+	all, untouched, err := derive(t, properties, sample, except...)
 	for _, v := range all {
 		name := v.Name
 		if v.OnlyOmits {
@@ -101,6 +120,24 @@ func TestVariants(t *testing.T) {
 			except: []string{"spec.byName.size"},
 			want:   []string{"untouched spec.byName.size", "untouched spec.byName"},
 		},
+		"list of enum values": {
+			properties: "modes: {type: array, items: {type: string, enum: [a, b, c, d, e, f]}}",
+			want: []string{
+				`with spec.modes=["a"] {"modes":["a"]}`,
+				`with spec.modes=["b"] {"modes":["b"]}`,
+				`with spec.modes=["c"] {"modes":["c"]}`,
+				`with spec.modes=["d"] {"modes":["d"]}`,
+				`with spec.modes=["e"] {"modes":["e"]}`,
+			},
+		},
+		"set of enum values": {
+			properties: "modes: {type: array, x-kubernetes-list-type: set, items: {type: string, enum: [a, b]}}", sample: "modes: [a]",
+			want: []string{`without spec.modes* {}`, `with spec.modes=["a","b"] {"modes":["a","b"]}`},
+		},
+		"int-or-string with a number": {
+			properties: "maxSurge: {x-kubernetes-int-or-string: true}", sample: "maxSurge: 1",
+			want: []string{`without spec.maxSurge* {}`, `with spec.maxSurge=2 {"maxSurge":2}`},
+		},
 		"another project's type": {
 			properties: "probe: {type: object, properties: {periodSeconds: {type: integer}}}", sample: "probe: {periodSeconds: 1}",
 			want: []string{`without spec.probe* {}`, `without spec.probe.periodSeconds {"probe":{}}`},
@@ -114,6 +151,79 @@ func TestVariants(t *testing.T) {
 			expect.Equal(t, "variants", got, tc.want)
 		})
 	}
+}
+
+// An excluded field may turn on code that calls a real service. So it gets no value, not even as a
+// part of a struct or an item that the sample lacks.
+func TestExcludedFieldGetsNoValue(t *testing.T) {
+	const (
+		required  = "{type: object, required: [enabled], properties: {enabled: {type: boolean}, bucket: {type: string}}}"
+		defaulted = "{type: object, properties: {enabled: {type: boolean, default: true}, bucket: {type: string}}}"
+		optional  = "{type: object, properties: {enabled: {type: boolean}, bucket: {type: string}}}"
+	)
+	tests := map[string]struct {
+		properties, sample, except string
+		want                       []string
+	}{
+		"required in a new struct": {
+			properties: "backup: " + required,
+			except:     "spec.backup.enabled",
+			want:       []string{"untouched spec.backup"},
+		},
+		"defaulted in a new struct": {
+			properties: "backup: " + defaulted,
+			except:     "spec.backup.enabled",
+			want:       []string{"untouched spec.backup"},
+		},
+		"required in a new item": {
+			properties: "backups: {type: array, items: " + required + "}",
+			except:     "spec.backups.enabled",
+			want:       []string{"untouched spec.backups"},
+		},
+		"optional in a new struct, whose other fields are still changed": {
+			properties: "backup: " + optional,
+			except:     "spec.backup.enabled",
+			want: []string{
+				`with spec.backup.bucket="invented.invalid" {"backup":{"bucket":"invented.invalid"}}`,
+				"untouched spec.backup.enabled",
+			},
+		},
+		"required in the sample's struct, whose other fields are still changed": {
+			properties: "backup: " + required,
+			sample:     "backup: {enabled: false}",
+			except:     "spec.backup.enabled",
+			want: []string{
+				`with spec.backup.bucket="invented.invalid" {"backup":{"bucket":"invented.invalid","enabled":false}}`,
+				"untouched spec.backup.enabled",
+			},
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			got, err := describe(t, tc.properties, tc.sample, tc.except)
+
+			expect.ErrorIs(t, "error", err, nil)
+			expect.Equal(t, "variants", got, tc.want)
+		})
+	}
+}
+
+// CheckSpecs undoes a flipped switch if the deletion is stuck. For other variants, that would hide
+// a cleanup that fails for them.
+func TestOnlySomeVariantsMayFlipASwitch(t *testing.T) {
+	all, _, err := derive(t, "host: {type: string}, tls: {type: boolean}", "host: a, tls: true")
+	expect.ErrorIs(t, "error", err, nil)
+
+	got := map[string]bool{}
+	for _, v := range all {
+		got[v.Name] = v.MayFlipSwitch
+	}
+	expect.Equal(t, "MayFlipSwitch", got, map[string]bool{
+		"without spec.host":                 false,
+		"without spec.tls":                  true,
+		"with only the required fields":     true,
+		`with spec.host="invented.invalid"`: false,
+	})
 }
 
 // A misspelt exception would let the operator act on a field that the test meant to protect.

@@ -59,6 +59,9 @@ func (r *StoreReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 
 func (r *StoreReconciler) sync(ctx context.Context, obj *v1alpha1.Store) (ctrl.Result, error) {
 	cleanUp := func() error {
+		if planted.Is("cleanup never ends") {
+			return keep.Waiting("Stuck", "the cleanup never ends")
+		}
 		if planted.Is("cleanup needs logLevel") && obj.Spec.LogLevel == "" {
 			return keep.Waiting("Stuck", "the cleanup needs a log level")
 		}
@@ -98,7 +101,22 @@ func (r *StoreReconciler) sync(ctx context.Context, obj *v1alpha1.Store) (ctrl.R
 	if err := children.Apply(ctx, r.Client, obj, password, child); err != nil {
 		return ctrl.Result{}, err
 	}
+	if planted.Is("start time in the Secret's metadata") {
+		if err := r.annotateSecret(ctx, obj); err != nil {
+			return ctrl.Result{}, err
+		}
+	}
 	return ctrl.Result{}, keep.Ready(server)
+}
+
+// annotateSecret uses PartialObjectMetadata, so the API server's response does not name the kind.
+func (r *StoreReconciler) annotateSecret(ctx context.Context, obj *v1alpha1.Store) error {
+	secret := &metav1.PartialObjectMetadata{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
+		ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"started":%q}}}`, processID)
+	return r.Patch(ctx, secret, client.RawPatch("application/merge-patch+json", patch))
 }
 
 func storeServer(obj *v1alpha1.Store) *appsv1.StatefulSet {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
 	database "github.com/wherry-dev/wherry/examples/database/reconciler"
@@ -56,4 +58,64 @@ func TestStoreWithExceptions(t *testing.T) {
 	options := operatortest.Options{Dir: "../..", Scheme: schemeOf(t, v1alpha1.AddToScheme), WaitTimeout: 30 * time.Second}
 	operator := operatortest.Start(t, options)
 	createAndCheck(t, operator, readSample(t, "shop_v1alpha1_store.yaml", &v1alpha1.Store{}))
+}
+
+// TestBucketAtProvider expects that the checks leave nothing at the provider.
+func TestBucketAtProvider(t *testing.T) {
+	provider := t.TempDir()
+	t.Setenv("PROVIDER_DIR", provider)
+	operator := start(t, v1alpha1.AddToScheme)
+	bucket := readSample(t, "shop_v1alpha1_bucket.yaml", &v1alpha1.Bucket{})
+	must(t, operator.Create(t.Context(), bucket))
+	operator.WaitForCondition(t, bucket, "Ready")
+
+	operator.CheckSpecs(t, bucket, "spec.backup.enabled")
+
+	must(t, operator.Delete(t.Context(), bucket))
+	operator.WaitUntilGone(t, bucket)
+	remaining, err := os.ReadDir(provider)
+	must(t, err)
+	if len(remaining) > 0 {
+		t.Errorf("the provider has %v, want nothing", remaining)
+	}
+}
+
+// TestSiteWithStatusByHand stands in for the Certificate's controller, but only once.
+func TestSiteWithStatusByHand(t *testing.T) {
+	operator := start(t, v1alpha1.AddToScheme)
+	site := readSample(t, "shop_v1alpha1_site.yaml", &v1alpha1.Site{})
+	must(t, operator.Create(t.Context(), site))
+	operator.WaitForReason(t, site, "NotIssued")
+
+	certificate := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "other.example.com/v1", "kind": "Certificate"}}
+	certificate.SetNamespace(site.Namespace)
+	certificate.SetName(site.Name)
+	issued := client.RawPatch(types.MergePatchType, []byte(`{"status":{"observedGeneration":1}}`))
+	must(t, operator.Status().Patch(t.Context(), certificate, issued))
+	operator.WaitForCondition(t, site, "Ready")
+
+	operator.CheckSpecs(t, site)
+}
+
+// startBroker starts the operator as a team would after wherry migrate: with kubebuilder's log
+// format, and with an unstructured sample.
+func startBroker(t *testing.T) (*operatortest.Operator, *unstructured.Unstructured) {
+	operator := startWith(t, []string{"--zap-devel"}, v1alpha1.AddToScheme)
+	broker := readSample(t, "shop_v1alpha1_broker.yaml", &unstructured.Unstructured{})
+	broker.SetNamespace("default")
+	must(t, operator.Create(t.Context(), broker))
+	operator.WaitForCondition(t, broker, "Deployed")
+	return operator, broker
+}
+
+func TestBrokerSpecs(t *testing.T) {
+	operator, broker := startBroker(t)
+	operator.CheckSpecs(t, broker)
+}
+
+// TestBrokerAfterRestart checks a process in which no reconcile may ever have succeeded.
+func TestBrokerAfterRestart(t *testing.T) {
+	operator, broker := startBroker(t)
+	operator.Restart(t)
+	operator.CheckRestart(t, broker)
 }

@@ -1,0 +1,56 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
+)
+
+// A wait gives up on an operator that ignores a change or never stops reconciling, but not on one
+// that is only slow.
+func TestWhenWaitingIsFutile(t *testing.T) {
+	const never = 0
+	tests := map[string]struct {
+		busy              bool
+		pollsPerReconcile int // zero if no reconcile ends
+		eachWrites        bool
+
+		wantFutileAt int
+	}{
+		"the change is ignored":              {wantFutileAt: longWait},
+		"a loop of quick reconciles":         {busy: true, pollsPerReconcile: 1, wantFutileAt: longWait},
+		"each reconcile dials for 2 seconds": {busy: true, pollsPerReconcile: 40, wantFutileAt: loopPolls},
+		"each reconcile dials for 5 seconds": {busy: true, pollsPerReconcile: 100, wantFutileAt: loopReconciles * 100},
+		"each slow reconcile adds a child":   {busy: true, pollsPerReconcile: 40, eachWrites: true, wantFutileAt: never},
+		"one reconcile takes a minute":       {busy: true, wantFutileAt: never},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			const pollsInAMinute = 1200
+			work := newProgress(snapshot{})
+			futileAt := never
+
+			for poll := 1; poll <= pollsInAMinute && futileAt == never; poll++ {
+				now := snapshot{activity: rehearsal.Activity{Busy: tc.busy}}
+				if tc.pollsPerReconcile > 0 {
+					now.activity.Reconciles = poll / tc.pollsPerReconcile
+				}
+				if tc.eachWrites {
+					now.writes = written.State{Changes: now.activity.Reconciles}
+				}
+				work.add(now)
+				if work.isFutile() {
+					futileAt = poll
+				}
+			}
+
+			expect.Equal(t, "poll at which the wait gives up", futileAt, tc.wantFutileAt)
+			expect.Equal(t, "mostly busy", work.isMostlyBusy(), tc.busy)
+		})
+	}
+}

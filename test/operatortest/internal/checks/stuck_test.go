@@ -1,0 +1,36 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
+)
+
+// A slow cleanup gets the whole timeout, but a stuck one does not get it for each variant.
+func TestCleanupLimit(t *testing.T) {
+	var (
+		readySample     = deletion{variant: variants.Variant{Name: ownSpecName, OnlyOmits: true}, wasReady: true}
+		readyChange     = deletion{variant: variants.Variant{Name: "with spec.size=2"}, wasReady: true}
+		unreadyChange   = deletion{variant: variants.Variant{Name: "with spec.size=2"}}
+		unreadyOmission = deletion{variant: variants.Variant{Name: "without spec.size", OnlyOmits: true}}
+	)
+	tests := map[string]struct {
+		stuckBefore []stuckDeletion
+		deletion    deletion
+		want        int
+	}{
+		"a ready object":               {deletion: readyChange, want: wholeTimeout},
+		"an omission":                  {deletion: unreadyOmission, want: wholeTimeout},
+		"an invented value that waits": {deletion: unreadyChange, want: longWait},
+		"after a stuck ready object":   {stuckBefore: []stuckDeletion{{deletion: readyChange}}, deletion: readyChange, want: longWait},
+		"after a stuck unready object": {stuckBefore: []stuckDeletion{{deletion: unreadyOmission}}, deletion: readyChange, want: wholeTimeout},
+		"after a stuck sample":         {stuckBefore: []stuckDeletion{{deletion: readySample}}, deletion: readyChange, want: mediumWait},
+	}
+	for name, tc := range tests {
+		expect.Equal(t, name, cleanupLimit(tc.deletion, tc.stuckBefore), tc.want)
+	}
+}

@@ -1,0 +1,86 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package variants
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A guess stands for an invented string while a spec is being built. It holds all candidates that
+// fit the field's pattern and Go type, and the first is the one in use.
+//
+// A format, a CEL rule such as isURL(self), or a webhook may still reject that candidate. This
+// package evaluates none of those. It moves on to the next candidate once the API server has said
+// no.
+type guess []string
+
+// resolve returns a copy of draft that has the first candidate in place of each guess.
+func resolve(draft any) any {
+	return replaceGuesses(draft, "spec", func(_ string, g guess) any { return g[0] })
+}
+
+// Next returns the variant to try after the API server has rejected v. It has the next candidate
+// for each invented string within rejectedFields, or for all if that is empty. Fields are written
+// as in the causes of the server's error, such as "spec.targets[1].url".
+//
+// ok is false if no such string has another candidate.
+func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
+	advance := func(location string, g guess) any {
+		isRejected := len(rejectedFields) == 0 || isWithinAny(location, rejectedFields)
+		if isRejected && len(g) > 1 {
+			return g[1:]
+		}
+		return g
+	}
+	draft := replaceGuesses(v.draft, "spec", advance)
+	if reflect.DeepEqual(draft, v.draft) {
+		return Variant{}, false
+	}
+
+	next = v
+	next.draft = draft
+	next.Spec = resolve(draft)
+	next.Name = nameOfChange(v.changed.path, v.changed.valueIn(next.Spec))
+	return next, true
+}
+
+// isWithinAny reports whether location is one of fields, or a part of one. A rule on a struct, such
+// as isURL(self.url), names that struct as the field.
+func isWithinAny(location string, fields []string) bool {
+	// The server writes a map's key as "labels.app" in some errors, and as "labels[app]" in others.
+	withoutBrackets := strings.NewReplacer("[", ".", "]", "")
+
+	return slices.ContainsFunc(fields, func(field string) bool {
+		field = withoutBrackets.Replace(field)
+		return location == field || strings.HasPrefix(location, field+".")
+	})
+}
+
+// replaceGuesses returns a copy of value in which replace has been applied to each guess. location
+// is where value is in the object. Unlike a path, it has list indexes and map keys, as in
+// "spec.targets.1.url".
+func replaceGuesses(value any, location string, replace func(location string, g guess) any) any {
+	switch value := value.(type) {
+	case guess:
+		return replace(location, value)
+	case map[string]any:
+		entries := maps.Clone(value)
+		for key, entry := range value {
+			entries[key] = replaceGuesses(entry, location+"."+key, replace)
+		}
+		return entries
+	case []any:
+		items := slices.Clone(value)
+		for i, item := range value {
+			items[i] = replaceGuesses(item, location+"."+strconv.Itoa(i), replace)
+		}
+		return items
+	default:
+		return value
+	}
+}

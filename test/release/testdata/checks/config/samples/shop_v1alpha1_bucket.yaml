@@ -1,0 +1,6 @@
+apiVersion: shop.example.com/v1alpha1
+kind: Bucket
+metadata:
+  name: photos
+spec:
+  name: photos
