@@ -71,19 +71,18 @@ func (p *goPackage) dependsOn(importPath string) bool { return slices.Contains(p
 // isFramework reports whether the package belongs to Go, Kubernetes, controller-runtime, Wherry or
 // a library for flags. Their texts mention flags that they do not define for a program.
 func (p *goPackage) isFramework() bool {
-	if strings.HasPrefix(p.ImportPath, wherry+"/examples/") {
-		return false // an example is a project like any other
-	}
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(p.ImportPath+"/", prefix+"/") }
 	return p.Standard || slices.ContainsFunc([]string{"k8s.io", controllerRuntime, wherry, "github.com/spf13"}, hasPrefix)
 }
 
-// source returns the text of all Go files of the package. It leaves out those that it cannot read.
-func (p *goPackage) source() string {
+// sourceOf returns the text of the packages' Go files. It leaves out those that it cannot read.
+func sourceOf(packages []*goPackage) string {
 	var all strings.Builder
-	for _, name := range p.GoFiles {
-		text, _ := os.ReadFile(filepath.Join(p.Dir, name))
-		all.Write(text)
+	for _, p := range packages {
+		for _, name := range p.GoFiles {
+			text, _ := os.ReadFile(filepath.Join(p.Dir, name))
+			all.Write(text)
+		}
 	}
 	return all.String()
 }

@@ -24,7 +24,8 @@ type projectFiles map[string]string
 const (
 	mainWithManager = `package main; import ctrl "sigs.k8s.io/controller-runtime"; func main() { ctrl.NewManager() }`
 	mainOfTool      = `package main; import _ "sigs.k8s.io/controller-runtime"; func main() {}`
-	flagNames       = `; var _ = []string{"webhook-host", "webhook-port", "health-probe-bind-address", "metrics-bind-address", "metrics-secure"}`
+	usualFlags      = `; var _ = []string{"health-probe-bind-address", "metrics-bind-address"}`
+	flagNames       = usualFlags + `; var _ = []string{"webhook-host", "webhook-port", "metrics-secure"}`
 	renderRule      = "render:\n\t@cat rendered.yaml\n"
 )
 
@@ -114,6 +115,36 @@ func TestHowAProjectIsRun(t *testing.T) {
 				"cmd/main.go":         `package main; import _ "` + wherry + `/manager"; func main() {}`,
 			},
 			wantMain: withFlags,
+		},
+		{
+			name: "flags from the fields of a struct",
+			files: projectFiles{
+				"Makefile":    renderRule,
+				"cmd/main.go": mainWithManager,
+				"cmd/cli.go": "package main; type cli struct{ " +
+					"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }",
+			},
+			wantMain: withFlags,
+		},
+		{
+			name:     "main that ignores unknown flags",
+			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithManager + usualFlags + "; var UnknownFlags = true"},
+			wantMain: withFlags,
+		},
+		{
+			name: "library that only mentions unknown flags",
+			files: projectFiles{
+				"Makefile":           renderRule,
+				"cmd/main.go":        mainWithManager + usualFlags,
+				"cmd/library.go":     `package main; import _ "example.org/library"`,
+				"stubs/library/x.go": "package library; var UnknownFlags = true",
+			},
+			wantMain: "cmd/main.go",
+		},
+		{
+			name:     "script from which make would build a file named render",
+			files:    projectFiles{"render.sh": "true", "cmd/main.go": mainWithManager + flagNames},
+			wantMain: "cmd/main.go",
 		},
 		{
 			name:     "flags without a render target",
