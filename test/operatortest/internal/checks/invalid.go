@@ -51,7 +51,10 @@ func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdA
 			return nil, err
 		}
 		child := written.Key{GroupVersionKind: kind, NamespacedName: rejection.Name}
-		if c.isMissing(ctx, child, lastSeen, now.writes) {
+
+		// The name of an invalid child with generateName is unknown, so no retry can excuse it.
+		hasGeneratedName := child.Name == "" && !rejection.Malformed
+		if hasGeneratedName || c.isMissing(ctx, child, lastSeen, now.writes) {
 			rejected = append(rejected, fmt.Sprintf("%s: %s", child, rejection.Causes))
 		}
 	}
@@ -68,8 +71,8 @@ func (c *specCheck) isMissing(ctx context.Context, child written.Key, rejectedAt
 		return err == nil && stored == nil
 	}
 
-	// The child had no name, or the API server could not decode it. So any later object of its kind
-	// may be the successful retry.
+	// The API server could not decode the child, and so has not logged its name. Any later object of
+	// its kind may be the successful retry.
 	for key, record := range writes.Objects {
 		if key.GroupKind() == child.GroupKind() && record.CreatedAt.After(rejectedAt) {
 			return false

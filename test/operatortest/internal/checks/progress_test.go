@@ -54,3 +54,30 @@ func TestWhenWaitingIsFutile(t *testing.T) {
 		})
 	}
 }
+
+// A second controller that is always busy must not stop the check of the object's own controller.
+func TestRestingController(t *testing.T) {
+	tests := map[string]struct {
+		activity rehearsal.Activity // at each poll
+		want     bool
+	}{
+		"the other controller has succeeded and rests": {
+			activity: rehearsal.Activity{BusyOf: map[string]bool{"probe": true}, SuccessesOf: map[string]int{"probe": 9, "site": 1}},
+			want:     true,
+		},
+		"the other controller has had nothing to do": {
+			activity: rehearsal.Activity{BusyOf: map[string]bool{"probe": true}, SuccessesOf: map[string]int{"probe": 9, "site": 0}},
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			work := newProgress(snapshot{})
+
+			for range longWait {
+				work.add(snapshot{activity: tc.activity})
+			}
+
+			expect.Equal(t, "has a resting controller", work.hasRestingController(), tc.want)
+		})
+	}
+}

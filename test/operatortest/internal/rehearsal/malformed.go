@@ -46,9 +46,10 @@ func (m *malformedWrites) note(event auditEvent) {
 	}
 
 	rejection := written.Rejection{
-		Resource: schema.GroupResource{Group: object.APIGroup, Resource: object.Resource},
-		Name:     types.NamespacedName{Namespace: object.Namespace, Name: object.Name},
-		Causes:   status.Message,
+		Malformed: true,
+		Resource:  schema.GroupResource{Group: object.APIGroup, Resource: object.Resource},
+		Name:      types.NamespacedName{Namespace: object.Namespace, Name: object.Name},
+		Causes:    status.Message,
 	}
 
 	m.mu.Lock()

@@ -30,9 +30,17 @@ func resolve(draft any) any {
 //
 // ok is false if no such string has another candidate.
 func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
+	suspects := v.guessesWithin(rejectedFields)
+
 	advance := func(location string, g guess) any {
-		isRejected := len(rejectedFields) == 0 || isWithinAny(location, rejectedFields)
-		if isRejected && len(g) > 1 {
+		if !slices.Contains(suspects, location) || len(g) == 1 {
+			return g
+		}
+
+		// If the error does not single this string out, it may be a valid name, as of a ConfigMap.
+		// It must then keep the word Invented, which excuses a role that does not list that name.
+		isSingledOut := len(suspects) == 1 || slices.Contains(locationsOf(rejectedFields), location)
+		if isSingledOut || strings.Contains(g[1], Invented) {
 			return g[1:]
 		}
 		return g
@@ -49,16 +57,37 @@ func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
 	return next, true
 }
 
+// guessesWithin returns the locations of the invented strings within fields, or of all if fields is
+// empty.
+func (v Variant) guessesWithin(fields []string) []string {
+	var locations []string
+	replaceGuesses(v.draft, "spec", func(location string, g guess) any {
+		if len(fields) == 0 || isWithinAny(location, fields) {
+			locations = append(locations, location)
+		}
+		return g
+	})
+	return locations
+}
+
 // isWithinAny reports whether location is one of fields, or a part of one. A rule on a struct, such
 // as isURL(self.url), names that struct as the field.
 func isWithinAny(location string, fields []string) bool {
-	// The server writes a map's key as "labels.app" in some errors, and as "labels[app]" in others.
-	withoutBrackets := strings.NewReplacer("[", ".", "]", "")
-
-	return slices.ContainsFunc(fields, func(field string) bool {
-		field = withoutBrackets.Replace(field)
+	return slices.ContainsFunc(locationsOf(fields), func(field string) bool {
 		return location == field || strings.HasPrefix(location, field+".")
 	})
+}
+
+// locationsOf removes the brackets from the fields of an error. The server writes a map's key as
+// "labels.app" in some errors, and as "labels[app]" in others.
+func locationsOf(fields []string) []string {
+	withoutBrackets := strings.NewReplacer("[", ".", "]", "")
+
+	var locations []string
+	for _, field := range fields {
+		locations = append(locations, withoutBrackets.Replace(field))
+	}
+	return locations
 }
 
 // replaceGuesses returns a copy of value in which replace has been applied to each guess. location

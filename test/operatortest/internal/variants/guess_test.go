@@ -4,6 +4,7 @@
 package variants
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -56,4 +57,33 @@ func TestCandidatesRunOut(t *testing.T) {
 	expect.Equal(t, "has a second candidate", hasSecond, true)
 	expect.Equal(t, "second candidate", second.Name, `with spec.host="invented"`)
 	expect.Equal(t, "has a third candidate", hasThird, false)
+}
+
+// A string that may be a name keeps the word that excuses a missing permission for that name, unless
+// the API server has rejected that very string.
+func TestOnlyARejectedStringGetsEachCandidate(t *testing.T) {
+	const backup = "{type: object, required: [bucket, url], properties: {bucket: {type: string}, url: {type: string}}}"
+	all, _, err := derive(t, "backup: "+backup, "")
+	expect.ErrorIs(t, "error", err, nil)
+
+	tests := map[string]struct {
+		rejected     []string
+		wantDuration bool
+	}{
+		"a denial that has no field": {rejected: nil},
+		"a rule on the struct":       {rejected: []string{"spec.backup"}},
+		"a rule on the URL":          {rejected: []string{"spec.backup.url"}, wantDuration: true},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			var specs []string
+			for v, ok := all[0], true; ok; v, ok = v.Next(tc.rejected) {
+				specs = append(specs, toJSON(v.Spec))
+			}
+
+			tried := strings.Join(specs, "\n")
+			expect.Equal(t, "tried a duration as the name", strings.Contains(tried, `"bucket":"3s"`), false)
+			expect.Equal(t, "tried a duration as the URL", strings.Contains(tried, `"url":"3s"`), tc.wantDuration)
+		})
+	}
 }

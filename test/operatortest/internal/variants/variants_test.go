@@ -226,6 +226,16 @@ func TestOnlySomeVariantsMayFlipASwitch(t *testing.T) {
 	})
 }
 
+// Leaving out a struct flips no switch just because it has a Boolean. A cleanup that needs the struct
+// must still get its warning.
+func TestOmittedStructFlipsNoSwitch(t *testing.T) {
+	all, _, err := derive(t, "backup: {type: object, properties: {enabled: {type: boolean}}}", "backup: {enabled: true}")
+	expect.ErrorIs(t, "error", err, nil)
+
+	expect.Equal(t, "first variant", all[0].Name, "without spec.backup")
+	expect.Equal(t, "MayFlipSwitch", all[0].MayFlipSwitch, false)
+}
+
 // A misspelt exception would let the operator act on a field that the test meant to protect.
 func TestMisspeltExceptionIsAnError(t *testing.T) {
 	for _, exception := range []string{"", "spec", "storage", "Spec.Storage", "spec.storage.", "spec.storage.sise", "Required"} {

@@ -115,6 +115,7 @@ func TestWriteOfOnlyTheMetadataKeepsWhatIsKnown(t *testing.T) {
 	state := log.State()
 	secret := state.Objects[Key{GroupVersionKind: secretKind, NamespacedName: types.NamespacedName{Name: "a"}}]
 	expect.Equal(t, "has the annotation", state.Has("Secret.metadata.annotations.started"), true)
+	expect.Equal(t, "has the kind that was sent", state.Has("PartialObjectMetadata"), true)
 	expect.Equal(t, "has the data", state.Has("Secret.data.token"), true)
 	expect.Equal(t, "time of creation", secret.CreatedAt, creation.At)
 }
