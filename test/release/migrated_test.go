@@ -126,7 +126,8 @@ func testAdviceForMigratedProject(t *testing.T, project migratedProject) {
 // The copied test fails for a sample that does not get ready, until its author gives a reason.
 func testUnreadySample(t *testing.T, project migratedProject) {
 	replaceIn(t, project.path("internal/controller/memo_controller.go"), "metav1.ConditionTrue", "metav1.ConditionFalse")
-	replaceIn(t, project.path(copiedTest), `Scheme: scheme}`, `Scheme: scheme, WaitTimeout: 20 * time.Second}`, `"testing"`, `"testing"; "time"`)
+	replaceIn(t, project.path(copiedTest), `Scheme: scheme}`, `Scheme: scheme, WaitTimeout: 20 * time.Second}`)
+	insertAfter(t, project.path(copiedTest), `"testing"`, `; "time"`)
 
 	contains(t, project.mustFail(t), "shopping is not Ready")
 
