@@ -89,6 +89,15 @@ func TestHowAProjectIsRun(t *testing.T) {
 			wantMain: withFlags,
 		},
 		{
+			name: "render target whose optional step has none",
+			files: projectFiles{
+				"Makefile":       renderRule + "\t@$(MAKE) -s -C extra render || true\n",
+				"extra/Makefile": "other:\n",
+				"cmd/main.go":    mainWithManager + flagNames,
+			},
+			wantMain: withFlags,
+		},
+		{
 			name: "flags in a library",
 			files: projectFiles{
 				"Makefile":           renderRule,

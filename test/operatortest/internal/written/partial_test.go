@@ -116,6 +116,7 @@ func TestWriteOfOnlyTheMetadataKeepsWhatIsKnown(t *testing.T) {
 	secret := state.Objects[Key{GroupVersionKind: secretKind, NamespacedName: types.NamespacedName{Name: "a"}}]
 	expect.Equal(t, "has the annotation", state.Has("Secret.metadata.annotations.started"), true)
 	expect.Equal(t, "has the kind that was sent", state.Has("PartialObjectMetadata"), true)
+	expect.Equal(t, "that kind has the data", state.Has("PartialObjectMetadata.data.token"), false)
 	expect.Equal(t, "has the data", state.Has("Secret.data.token"), true)
 	expect.Equal(t, "time of creation", secret.CreatedAt, creation.At)
 }
