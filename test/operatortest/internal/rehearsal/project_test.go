@@ -136,6 +136,15 @@ func TestHowAProjectIsRun(t *testing.T) {
 			wantMain: withFlags,
 		},
 		{
+			name: "kubebuilder's flags, and settings for the webhooks",
+			files: projectFiles{
+				"Makefile":        renderRule,
+				"cmd/main.go":     mainWithManager + `; var _ = []string{"metrics-bind-address", "health-probe-bind-address", "metrics-secure"}`,
+				"cmd/settings.go": "package main; type settings struct{ WebhookHost, WebhookPort string }",
+			},
+			wantMain: "cmd/main.go",
+		},
+		{
 			name:     "main that ignores unknown flags",
 			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithManager + usualFlags + "; var UnknownFlags = true"},
 			wantMain: withFlags,

@@ -117,6 +117,8 @@ func TestWriteOfOnlyTheMetadataKeepsWhatIsKnown(t *testing.T) {
 	expect.Equal(t, "has the annotation", state.Has("Secret.metadata.annotations.started"), true)
 	expect.Equal(t, "has the kind that was sent", state.Has("PartialObjectMetadata"), true)
 	expect.Equal(t, "that kind has the data", state.Has("PartialObjectMetadata.data.token"), false)
+	createdAnew := Field{Key: Key{GroupVersionKind: secretKind, NamespacedName: types.NamespacedName{Name: "a"}}, Change: ObjectCreated}
+	expect.Equal(t, "that kind covers the creation", state.Covers("PartialObjectMetadata", createdAnew), false)
 	expect.Equal(t, "has the data", state.Has("Secret.data.token"), true)
 	expect.Equal(t, "time of creation", secret.CreatedAt, creation.At)
 }
