@@ -36,7 +36,7 @@ func TestThereAndBack(t *testing.T) {
 			before := readFiles(t, dir)
 
 			for range 2 {
-				if output := mustMigrate(t, wherry, dir); !strings.HasSuffix(output, "It builds.\n") {
+				if output := mustMigrate(t, wherry, dir); !strings.Contains(output, "It builds.\n\nOne test file runs") {
 					t.Errorf("want a successful build and nothing to do, got:\n%s", output)
 				}
 			}

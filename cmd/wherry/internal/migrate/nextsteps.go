@@ -15,13 +15,13 @@ import (
 func (p *project) printNextSteps(ctx context.Context, target origin.Origin) {
 	if target.Checkout != "" && !p.repositoryContains(ctx, target.Checkout) {
 		p.say("\nBefore you push:")
-		p.say("- go.mod points at the clone %s, which is outside your repository. "+
+		p.say("go.mod points at the clone %s, which is outside your repository. "+
 			"Your CI and your colleagues need that clone too. Push it to a host that they can read, and add it as a submodule:",
 			target.Checkout)
 		p.say("    git submodule add URL third_party/wherry")
 		p.say(`    GOWORK=off go -C third_party/wherry/cmd/wherry build -o "$PWD/bin/wherry"`)
 		p.say("    bin/wherry pin")
-		p.say("  See docs/projects.md#share-a-project in Wherry's repository.")
+		p.say("See docs/projects.md#share-a-project in Wherry's repository.")
 	}
 
 	p.say("\nOne test file runs the whole operator on a simulated cluster, with its own manifests and role.")
