@@ -31,6 +31,9 @@ import (
 // A discovery request may take 70 s, and the config's rate applies, with a burst of 300. To change
 // these limits, set Timeout, QPS, Burst or RateLimiter in config.
 //
+// In a large or distant cluster, the first lookup can take seconds. If the context of a client's
+// call ends first, that call fails. The download goes on, so a later call succeeds.
+//
 // If a discovery request hangs, later calls that need discovery wait behind it. A call of a client
 // or a cache returns when its context ends. But GetInformer and IndexField do wait if their context
 // was cancelled before the call, which can delay a stop.

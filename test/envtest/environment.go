@@ -80,6 +80,10 @@ type Environment struct {
 	CRDs []*apiextensionsv1.CustomResourceDefinition
 
 	// CRDDirectoryPaths are files and folders with CRDs to install, in addition to those in CRDInstallOptions.
+	//
+	// Relative paths start at the test's directory. A missing path is ignored unless
+	// ErrorIfCRDPathMissing is set. Subdirectories are not read. Unknown fields and patches for
+	// kustomize are ignored, and the log says so.
 	CRDDirectoryPaths []string
 
 	// DownloadBinaryAssets has no effect except for a log message. etcd and kube-apiserver are not downloaded, because the embedded
