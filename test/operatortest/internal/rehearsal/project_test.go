@@ -26,7 +26,9 @@ const (
 	mainOfTool      = `package main; import _ "sigs.k8s.io/controller-runtime"; func main() {}`
 	usualFlags      = `; var _ = []string{"health-probe-bind-address", "metrics-bind-address"}`
 	flagNames       = usualFlags + `; var _ = []string{"webhook-host", "webhook-port", "metrics-secure"}`
-	renderRule      = "render:\n\t@cat rendered.yaml\n"
+	structOfFlags   = "package main; type cli struct{ " +
+		"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }"
+	renderRule = "render:\n\t@cat rendered.yaml\n"
 )
 
 // deploymentWith returns a Deployment whose pod has the given containers, in YAML's flow style.
@@ -130,8 +132,16 @@ func TestHowAProjectIsRun(t *testing.T) {
 			files: projectFiles{
 				"Makefile":    renderRule,
 				"cmd/main.go": mainWithManager,
-				"cmd/cli.go": "package main; type cli struct{ " +
-					"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }",
+				"cmd/cli.go":  structOfFlags,
+			},
+			wantMain: withFlags,
+		},
+		{
+			name: "flags from the fields of a struct, of which one is logged",
+			files: projectFiles{
+				"Makefile":    renderRule,
+				"cmd/main.go": mainWithManager + `; func init() { log.Info("starting", "health-probe-bind-address", address) }`,
+				"cmd/cli.go":  structOfFlags,
 			},
 			wantMain: withFlags,
 		},
@@ -139,7 +149,8 @@ func TestHowAProjectIsRun(t *testing.T) {
 			name: "kubebuilder's flags, and settings for the webhooks",
 			files: projectFiles{
 				"Makefile":        renderRule,
-				"cmd/main.go":     mainWithManager + `; var _ = []string{"metrics-bind-address", "health-probe-bind-address", "metrics-secure"}`,
+				"cmd/main.go":     mainWithManager + usualFlags + `; var _ = "metrics-secure"`,
+				"cmd/flags.go":    `package main; func init() { flag.StringVar(&probeAddr, "health-probe-bind-address", ":8081", "") }`,
 				"cmd/settings.go": "package main; type settings struct{ WebhookHost, WebhookPort string }",
 			},
 			wantMain: "cmd/main.go",
