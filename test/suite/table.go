@@ -116,7 +116,7 @@ var table = []group{
 const earlyRelease = "71265eb"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "bce4178"
+const lastRelease = "314cecf"
 
 // slowest are the packages that start first, so that none of them runs alone at the end. "." is the
 // whole root module.
