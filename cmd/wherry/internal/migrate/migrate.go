@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/mod/modfile"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/inspect"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
@@ -44,7 +45,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return err
 	}
 
-	code, err := inspect(p.dir, to.Checkout != "")
+	code, err := inspect.Project(p.dir, to.Checkout != "")
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return err
 	}
 
-	p.todo = append(p.todo, code.oldToolchains(p.mod)...)
+	p.todo = append(p.todo, code.OldToolchains(p.mod)...)
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, runtimeVersion)
 	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). This requires go.mod%s, go.sum%[2]s and %s.",
 		tool.Quote(p.dir), backupSuffix, recordFile)
@@ -66,14 +67,14 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	}
 
 	if diagnostics == "" {
-		p.say("It builds.%s", code.envtestAdvice())
-		p.printTodo(slices.Concat(p.todo, code.findings))
+		p.say("It builds.%s", code.EnvtestAdvice())
+		p.printTodo(slices.Concat(p.todo, code.Findings))
 		p.printNextSteps(ctx, to)
 		return nil
 	}
 
 	p.say("It does not build yet:\n\n%s", diagnostics)
-	p.printTodo(slices.Concat(editsSince(runtimeVersion), code.edits, explain(diagnostics, p.mod), p.todo, code.findings))
+	p.printTodo(slices.Concat(editsSince(runtimeVersion), code.Edits, explain(diagnostics, p.mod), p.todo, code.Findings))
 	return errors.New("the operator does not build yet: fix the errors above, then repeat this command")
 }
 

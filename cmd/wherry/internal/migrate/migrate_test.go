@@ -191,6 +191,29 @@ func TestErrorsChangeNothing(t *testing.T) {
 	}
 }
 
+// A migration raises go.mod to Go 1.26, and lists the lines that pin an older Go. Comments, ranges,
+// other tools and images that download their toolchain do not count.
+func TestGoThatIsTooOld(t *testing.T) {
+	setUpProxy(t)
+	dir := newOperator(t, t.TempDir())
+	writeFiles(t, dir, files{
+		"Dockerfile":      "FROM example.com/golang:1.25.3-alpine\nFROM golang:1.26\n# FROM golang:1.20\n",
+		"auto.Dockerfile": "FROM golang:1.24\nENV GOTOOLCHAIN=auto\n",
+		"Makefile":        "HUGO_VERSION = 1.2\nGO_VERSION ?= 1.24\n",
+
+		".github/workflows/ci.yml": "go-version: '1.25.x'\ngo-version: 1.27.1\ngo-version: 1.9\ngo-version: '>=1.24'\n",
+	})
+
+	output := mustMigrate(t, newCheckout(t, t.TempDir()), dir)
+
+	wantContains(t, output,
+		"Dockerfile:1: Go 1.25 is too old for go.mod: use 1.26.0 or later",
+		"Makefile:2: Go 1.24",
+		"ci.yml:1: Go 1.25",
+		"ci.yml:3: Go 1.9")
+	wantCount(t, output, "too old", 4)
+}
+
 // General advice is given only for versions of controller-runtime outside v0.22 to v0.25.
 func TestEditsSince(t *testing.T) {
 	for version, wantLines := range map[string]int{

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/inspect"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
@@ -92,7 +93,7 @@ func (u *upgrade) buildAdded(ctx context.Context) error {
 		return fmt.Errorf("added, but not compiled: %w", context.Cause(ctx))
 	}
 
-	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), OldToolchains(u.dir, u.mod))
+	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), inspect.OldToolchains(u.dir, u.mod))
 	if diagnostics != "" {
 		u.say("It does not build yet:\n\n%s", diagnostics)
 		u.printTodo(todo)

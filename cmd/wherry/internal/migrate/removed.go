@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/inspect"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
@@ -23,7 +24,7 @@ var missingPackage = regexp.MustCompile(`(?m)finding module for package ((k8s\.i
 // The go command's own message is misleading in this case: it is about the latest version of
 // Kubernetes, where the command went looking for the packages, rather than the required version.
 func explainRemoved(p *project, goErr error) error {
-	code, _ := inspect(p.dir, false) // inspect reports unreadable files as findings, not as errors
+	code, _ := inspect.Project(p.dir, false) // it reports unreadable files as findings, not as errors
 
 	var places []string
 	release := ""
@@ -34,10 +35,10 @@ func explainRemoved(p *project, goErr error) error {
 		}
 
 		release = "1." + strings.Split(version, ".")[1] // v0.X.Y belongs to Kubernetes 1.X
-		for _, place := range code.imports[pkg] {
+		for _, place := range code.Imports[pkg] {
 			places = append(places, place+": "+pkg)
 		}
-		if len(code.imports[pkg]) == 0 {
+		if len(code.Imports[pkg]) == 0 {
 			places = append(places, fmt.Sprintf("a dependency imports %s: find it with `go mod why %[1]s`, and upgrade it", pkg))
 		}
 	}

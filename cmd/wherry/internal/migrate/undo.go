@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/inspect"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
@@ -34,7 +35,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		return fmt.Errorf("%s does not use Wherry: nothing was migrated there, or the migration was already reverted", p.dir)
 	}
 
-	code, err := inspect(p.dir, false)
+	code, err := inspect.Project(p.dir, false)
 	if err != nil {
 		return err
 	}
@@ -44,19 +45,19 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	}
 
 	u := undoing{project: p, clientGo: r.Changes["require "+clientGo]}
-	if code.importsWherry != "" {
+	if code.ImportsWherry != "" {
 		// Code that imports Wherry directly still needs its modules, so revert only the directives
 		// for controller-runtime.
 		maps.DeleteFunc(r.Changes, func(key string, _ change) bool {
 			return key != "replace "+origin.ControllerRuntime && key != runtimeRequirement
 		})
-		p.todo = append(p.todo, code.importsWherry+": this file imports Wherry directly, "+
+		p.todo = append(p.todo, code.ImportsWherry+": this file imports Wherry directly, "+
 			"so the Wherry modules and their requirements stay in go.mod")
 	}
 
 	// The backups can simply be restored if go.mod and go.sum have not been edited since the
 	// migration.
-	useBackups := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+backupSuffix)) && code.importsWherry == ""
+	useBackups := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+backupSuffix)) && code.ImportsWherry == ""
 	if err := p.atomically(func() error { return u.run(ctx, r, useBackups) }); err != nil {
 		return err
 	}

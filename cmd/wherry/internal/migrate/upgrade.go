@@ -16,6 +16,7 @@ import (
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/semver"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/inspect"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
@@ -288,12 +289,12 @@ func (u *upgrade) build(ctx context.Context) error {
 		return fmt.Errorf("upgraded, but not compiled: %w", context.Cause(ctx))
 	}
 
-	code, err := inspect(u.dir, false)
+	code, err := inspect.Project(u.dir, false)
 	if err != nil {
 		return fmt.Errorf("upgraded, but not checked: %w", err)
 	}
 
-	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), code.oldToolchains(u.mod))
+	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), code.OldToolchains(u.mod))
 	if diagnostics == "" {
 		u.say("It builds. Run your tests next.")
 		u.printTodo(todo)

@@ -9,6 +9,7 @@
 //
 //	change      runs a verb, checks the result, and restores the files if something broke
 //	project     knows the PROJECT file and the directory layout, and renders templates
+//	inspect     finds the lines that the user has to change, such as an old Go in a Dockerfile
 //	gosource    edits Go code through its syntax tree
 //	yamlsource  edits YAML through its parsed nodes
 //	draft       holds changes in memory, keeps line endings, and writes all files or none

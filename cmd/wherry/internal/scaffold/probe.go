@@ -21,7 +21,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/migrate"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/inspect"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold/templates"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
@@ -216,7 +216,7 @@ func (p probe) keepModules() (advice []string, err error) {
 		return advice, nil
 	}
 	goAdvice := "go.mod now requires Go " + newMod.Go.Version + " instead of " + oldMod.Go.Version + "."
-	return append(advice, goAdvice, change.Listing("Update the Go version here too:", migrate.OldToolchains(p.files.Dir, newMod))), nil
+	return append(advice, goAdvice, change.Listing("Update the Go version here too:", inspect.OldToolchains(p.files.Dir, newMod))), nil
 }
 
 func (p probe) draftedGoMod() (*modfile.File, error) {

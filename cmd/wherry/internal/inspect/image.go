@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package migrate
+package inspect
 
 import (
 	"io/fs"
@@ -24,13 +24,14 @@ var (
 	skipsVendor  = regexp.MustCompile(`-mod=(mod|readonly)\b`)
 	// copiesVendor matches a COPY or ADD of "." or of vendor, and a bind mount of the build
 	// context.
-	copiesVendor = regexp.MustCompile(`^\s*(?i:COPY|ADD)\s+(--\S+\s+)*\[?"?(\./?|(\./)?vendor/?)"?[\s,]|--mount=(type=bind,)?target=[^\s,]+(,rw)?\s`)
+	copiesVendor = regexp.MustCompile(`^\s*(?i:COPY|ADD)\s+(--\S+\s+)*\[?"?(\./?|(\./)?vendor/?)"?[\s,]|` +
+		`--mount=(type=bind,)?target=[^\s,]+(,rw)?\s`)
 )
 
 // checkDockerfile inspects a Dockerfile of a project that uses a local checkout of Wherry. The
 // build container cannot see that checkout, so checkDockerfile adds a finding for each change that
 // is needed to build from a vendor directory instead.
-func (in *inspection) checkDockerfile(files fs.FS, name string, text []byte) {
+func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	var edits []string
 	firstGoPlace, vendorCopied := "", false
 	for place, instruction := range instructions(name, text) {
@@ -59,17 +60,17 @@ func (in *inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	if _, err := fs.Stat(files, "vendor/modules.txt"); err != nil {
 		// The advice is to delete vendor again because, while it exists, envtest cannot find the
 		// source of the API server in the checkout.
-		in.findings = append(in.findings,
+		in.Findings = append(in.Findings,
 			firstGoPlace+": the container build cannot access the Wherry checkout. Run `go mod vendor` before each image build, "+
 				"and delete vendor afterwards")
 	}
-	in.findings = append(in.findings, edits...)
+	in.Findings = append(in.Findings, edits...)
 
 	for _, ignoreFile := range []string{name + ".dockerignore", ".dockerignore", ".containerignore"} {
 		finding := ignoreFile + ": add `!vendor` as the last line, or vendored files are excluded from the build context"
 		// A missing file excludes nothing, so the read error is irrelevant.
-		if text, _ := fs.ReadFile(files, ignoreFile); hidesVendor(text) && !slices.Contains(in.findings, finding) {
-			in.findings = append(in.findings, finding)
+		if text, _ := fs.ReadFile(files, ignoreFile); hidesVendor(text) && !slices.Contains(in.Findings, finding) {
+			in.Findings = append(in.Findings, finding)
 		}
 	}
 }

@@ -1,7 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package migrate
+// Package inspect reads a project's Go files, scripts and Dockerfiles, and lists the lines that the
+// user has to change to build it with Wherry. It changes no file, and runs no program.
+package inspect
 
 import (
 	"fmt"
@@ -19,19 +21,20 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// An inspection holds what can be learned by reading a project's files. It complements the
+// An Inspection holds what can be learned by reading a project's files. It complements the
 // compiler, which does not get past the first packages with errors.
 //
 // A place is a string of the form "file:line". Most edits and findings begin with one.
-type inspection struct {
-	edits         []string // advice for code that will not compile with Wherry
-	findings      []string // advice for things that compile, but need the user's attention
-	importsWherry string   // the place of one direct import of Wherry, or "" if there is none
-	usesEnvtest   bool
-	wrapsLock     bool // a file imports lockAdapter
-	toolchains    []toolchain
+type Inspection struct {
+	Edits         []string // advice for code that will not compile with Wherry
+	Findings      []string // advice for things that compile, but need the user's attention
+	ImportsWherry string   // the place of one direct import of Wherry, or "" if there is none
 
-	imports map[string][]string // the places that import each third-party package, by import path
+	Imports map[string][]string // the places that import each third-party package, by import path
+
+	usesEnvtest bool
+	wrapsLock   bool // a file imports lockAdapter
+	toolchains  []toolchain
 }
 
 // A toolchain is a place that selects a minor version of Go, such as 1.25.
@@ -49,13 +52,13 @@ var (
 // stockServer is the advice for a project that points envtest at stock Kubernetes binaries.
 const stockServer = "tests keep using kube-apiserver and etcd from that directory, if they exist. Otherwise they start Wherry's API server"
 
-// inspect reads the Go files, scripts and Dockerfiles below dir. fromCheckout says that the project
+// Project reads the Go files, scripts and Dockerfiles below dir. fromCheckout says that the project
 // is to use a local checkout of Wherry, for which Dockerfiles need changes. A file that cannot be
 // read results in a finding, not in an error.
-func inspect(dir string, fromCheckout bool) (*inspection, error) {
-	in, files := &inspection{imports: map[string][]string{}}, os.DirFS(dir)
+func Project(dir string, fromCheckout bool) (*Inspection, error) {
+	in, files := &Inspection{Imports: map[string][]string{}}, os.DirFS(dir)
 	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
-		in.findings = append(in.findings, "KUBEBUILDER_ASSETS is set in your environment: "+stockServer)
+		in.Findings = append(in.Findings, "KUBEBUILDER_ASSETS is set in your environment: "+stockServer)
 	}
 
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
@@ -87,7 +90,7 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 		}
 
 		if err != nil {
-			in.findings = append(in.findings, name+": not checked: "+err.Error())
+			in.Findings = append(in.Findings, name+": not checked: "+err.Error())
 		}
 		return nil
 	})
@@ -95,16 +98,16 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 	// If any file imports the adapter for resource locks, drop the advice to use it. The lock may
 	// be wrapped far from where the option is set, and the compiler rejects one that is not.
 	if in.wrapsLock {
-		in.findings = slices.DeleteFunc(in.findings, func(finding string) bool {
+		in.Findings = slices.DeleteFunc(in.Findings, func(finding string) bool {
 			return strings.HasSuffix(finding, lockAdvice)
 		})
 	}
 	return in, err
 }
 
-// envtestAdvice describes how Wherry's API server differs, or returns "" if the project does not
+// EnvtestAdvice describes how Wherry's API server differs, or returns "" if the project does not
 // use envtest.
-func (in *inspection) envtestAdvice() string {
+func (in *Inspection) EnvtestAdvice() string {
 	if !in.usesEnvtest {
 		return ""
 	}
@@ -119,7 +122,7 @@ func (in *inspection) envtestAdvice() string {
 		"To keep your version, set KUBEBUILDER_ASSETS to a directory with its kube-apiserver and etcd."
 }
 
-// isForeignDir reports whether inspect should skip dir because it is not the project's own source:
+// isForeignDir reports whether Project should skip dir because it is not the project's own source:
 // it is hidden, is ignored by the go command, holds binaries or dependencies, or is a checkout of
 // Wherry.
 func isForeignDir(files fs.FS, dir string) bool {
@@ -143,16 +146,16 @@ func scriptLines(name string, text []byte) iter.Seq2[string, string] {
 }
 
 // reportFirstMatch adds finding at the first line of the file that matches, if there is one.
-func (in *inspection) reportFirstMatch(name string, text []byte, matches func(string) bool, finding string) {
+func (in *Inspection) reportFirstMatch(name string, text []byte, matches func(string) bool, finding string) {
 	for place, line := range scriptLines(name, text) {
 		if matches(line) {
-			in.findings = append(in.findings, place+": "+finding)
+			in.Findings = append(in.Findings, place+": "+finding)
 			return
 		}
 	}
 }
 
-func (in *inspection) addToolchains(name string, text []byte) {
+func (in *Inspection) addToolchains(name string, text []byte) {
 	for place, line := range scriptLines(name, text) {
 		if m := choosesGo.FindStringSubmatch(line); m != nil {
 			in.toolchains = append(in.toolchains, toolchain{place, m[1]})
@@ -160,9 +163,9 @@ func (in *inspection) addToolchains(name string, text []byte) {
 	}
 }
 
-// oldToolchains returns a finding for each place that selects an older Go than mod requires. That
+// OldToolchains returns a finding for each place that selects an older Go than mod requires. That
 // matters because the official Go images do not download a newer toolchain.
-func (in *inspection) oldToolchains(mod *modfile.File) (found []string) {
+func (in *Inspection) OldToolchains(mod *modfile.File) (found []string) {
 	for _, t := range in.toolchains {
 		if mod.Go != nil && version.Compare("go"+t.minor, version.Lang("go"+mod.Go.Version)) < 0 {
 			found = append(found, fmt.Sprintf("%s: Go %s is too old for go.mod: use %s or later", t.place, t.minor, mod.Go.Version))
@@ -185,6 +188,6 @@ func readsReplacement(line string) bool {
 // OldToolchains returns a to-do item for each place in the project in dir, such as its Dockerfile,
 // that selects an older Go than mod requires.
 func OldToolchains(dir string, mod *modfile.File) []string {
-	code, _ := inspect(dir, false) // inspect reports unreadable files as findings, not as errors
-	return code.oldToolchains(mod)
+	code, _ := Project(dir, false) // Project reports unreadable files as findings, not as errors
+	return code.OldToolchains(mod)
 }

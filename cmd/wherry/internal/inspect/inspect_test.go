@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package migrate
+package inspect
 
 import (
 	"slices"
@@ -9,20 +9,13 @@ import (
 	"testing"
 )
 
-// inspect searches a project for lines that the user has to change after a migration. Most of its
+// Project searches a project for lines that the user has to change after a migration. Most of its
 // findings begin with "file:line".
 
-// The values of inspect's second argument: whether Wherry comes from a local checkout.
+// The values of Project's second argument: whether Wherry comes from a local checkout.
 const forCheckout, forRelease = true, false
 
 const importsEnvtest = `package x; import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`
-
-func inspectFiles(t *testing.T, project files, fromCheckout bool) *inspection {
-	t.Helper()
-	result, err := inspect(writeFiles(t, t.TempDir(), project), fromCheckout)
-	must(t, err)
-	return result
-}
 
 // Each outdated line is reported once. The last two statements of main.go need no change.
 func TestInspect(t *testing.T) {
@@ -73,12 +66,12 @@ func main() {
 		"main.go:17: pass mgr.GetConverterRegistry()",
 		"main.go:18: use controllertest.NewFakeInformer",
 	}
-	if got := slices.Concat(result.findings, result.edits); !slices.EqualFunc(got, want, strings.HasPrefix) {
+	if got := slices.Concat(result.Findings, result.Edits); !slices.EqualFunc(got, want, strings.HasPrefix) {
 		t.Errorf("findings and edits = %q, want them to begin with %q", got, want)
 	}
 }
 
-// inspect reports test and build setup that a migration affects, but not lines that only look like it.
+// Project reports test and build setup that a migration affects, but not lines that only look like it.
 func TestFindingsAroundTheCode(t *testing.T) {
 	t.Setenv("KUBEBUILDER_ASSETS", "")
 	const suite = "package x; import \"sigs.k8s.io/controller-runtime/pkg/envtest\"\n"
@@ -147,33 +140,10 @@ func TestFindingsAroundTheCode(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			findings := inspectFiles(t, tc.project, forCheckout).findings
+			findings := inspectFiles(t, tc.project, forCheckout).Findings
 			wantPrefix(t, strings.Join(findings, "\n"), tc.want)
 		})
 	}
-}
-
-// A migration raises go.mod to Go 1.26, and lists the lines that pin an older Go. Comments, ranges,
-// other tools and images that download their toolchain do not count.
-func TestGoThatIsTooOld(t *testing.T) {
-	setUpProxy(t)
-	dir := newOperator(t, t.TempDir())
-	writeFiles(t, dir, files{
-		"Dockerfile":      "FROM example.com/golang:1.25.3-alpine\nFROM golang:1.26\n# FROM golang:1.20\n",
-		"auto.Dockerfile": "FROM golang:1.24\nENV GOTOOLCHAIN=auto\n",
-		"Makefile":        "HUGO_VERSION = 1.2\nGO_VERSION ?= 1.24\n",
-
-		".github/workflows/ci.yml": "go-version: '1.25.x'\ngo-version: 1.27.1\ngo-version: 1.9\ngo-version: '>=1.24'\n",
-	})
-
-	output := mustMigrate(t, newCheckout(t, t.TempDir()), dir)
-
-	wantContains(t, output,
-		"Dockerfile:1: Go 1.25 is too old for go.mod: use 1.26.0 or later",
-		"Makefile:2: Go 1.24",
-		"ci.yml:1: Go 1.25",
-		"ci.yml:3: Go 1.9")
-	wantCount(t, output, "too old", 4)
 }
 
 // Wherry's envtest runs built-in controllers. Only its users are told how to turn them off.
@@ -181,12 +151,12 @@ func TestMigrateNamesTheControllersOfEnvtest(t *testing.T) {
 	withEnvtest := inspectFiles(t, files{"x_test.go": importsEnvtest}, forRelease)
 	withoutEnvtest := inspectFiles(t, files{"x_test.go": "package x\n"}, forRelease)
 
-	wantContains(t, withEnvtest.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all")
-	wantNotContains(t, withoutEnvtest.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all")
+	wantContains(t, withEnvtest.EnvtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all")
+	wantNotContains(t, withoutEnvtest.EnvtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all")
 }
 
 func TestMigrateNamesTheServiceAccountAndTheVersion(t *testing.T) {
-	advice := inspectFiles(t, files{"x_test.go": importsEnvtest}, forRelease).envtestAdvice()
+	advice := inspectFiles(t, files{"x_test.go": importsEnvtest}, forRelease).EnvtestAdvice()
 
 	wantContains(t, advice, "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector")
 	wantContains(t, advice, "a different version of Kubernetes")
@@ -216,7 +186,7 @@ func TestWrappedLockIsNotListed(t *testing.T) {
 		},
 	}
 	for name, tc := range tests {
-		if got := inspectFiles(t, tc.project, forCheckout).findings; len(got) != tc.wantFindings {
+		if got := inspectFiles(t, tc.project, forCheckout).Findings; len(got) != tc.wantFindings {
 			t.Errorf("%s: findings = %q, want %d of them", name, got, tc.wantFindings)
 		}
 	}

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package migrate
+package inspect
 
 import (
 	"fmt"
@@ -33,7 +33,7 @@ const lockAdvice = "wrap a client-go lock with " + lockAdapter + ".New"
 // A sourceFile is a Go file under inspection. Its checks use only syntax, without type information,
 // and add their results to the embedded inspection.
 type sourceFile struct {
-	*inspection
+	*Inspection
 	fset *token.FileSet
 
 	// packages holds the file's imports of controller-runtime. It maps the name that the file uses
@@ -46,8 +46,8 @@ type sourceFile struct {
 }
 
 // checkGoFile inspects one Go file. It skips a file with syntax errors, which the compiler reports.
-func (in *inspection) checkGoFile(name string, text []byte) {
-	f := &sourceFile{inspection: in, fset: token.NewFileSet(), packages: map[string]string{}}
+func (in *Inspection) checkGoFile(name string, text []byte) {
+	f := &sourceFile{Inspection: in, fset: token.NewFileSet(), packages: map[string]string{}}
 	file, err := parser.ParseFile(f.fset, name, text, parser.SkipObjectResolution)
 	if err != nil {
 		return
@@ -57,10 +57,10 @@ func (in *inspection) checkGoFile(name string, text []byte) {
 		in.usesEnvtest = in.usesEnvtest || strings.Trim(spec.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
 		switch importPath := strings.Trim(spec.Path.Value, "\"`"); {
 		case strings.HasPrefix(importPath+"/", origin.Root+"/"):
-			in.importsWherry = f.place(spec)
+			in.ImportsWherry = f.place(spec)
 			in.wrapsLock = in.wrapsLock || importPath == lockAdapter
 		case !strings.HasPrefix(importPath+"/", origin.ControllerRuntime+"/"):
-			in.imports[importPath] = append(in.imports[importPath], f.place(spec))
+			in.Imports[importPath] = append(in.Imports[importPath], f.place(spec))
 		case spec.Name != nil:
 			f.packages[spec.Name.Name] = path.Base(importPath)
 		default:
@@ -106,12 +106,12 @@ func (f *sourceFile) place(node ast.Node) string {
 
 // addEdit records advice for code that will not compile.
 func (f *sourceFile) addEdit(node ast.Node, advice string) {
-	f.edits = append(f.edits, f.place(node)+": "+advice)
+	f.Edits = append(f.Edits, f.place(node)+": "+advice)
 }
 
 // addFinding records advice that is shown even if the project compiles.
 func (f *sourceFile) addFinding(node ast.Node, advice string) {
-	f.findings = append(f.findings, f.place(node)+": "+advice)
+	f.Findings = append(f.Findings, f.place(node)+": "+advice)
 }
 
 func (f *sourceFile) checkAssignment(a *ast.AssignStmt) {
