@@ -5,7 +5,9 @@ package checks
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
 // The client's error for writing a nameless child fails CheckSpecs. Its nearly equal error for
@@ -41,4 +44,71 @@ func TestOnlyANamelessWriteIsAnInvalidChild(t *testing.T) {
 		expect.Contains(t, name, text, "empty")
 		expect.Equal(t, name+": "+text, namelessWrite.MatchString(text), tc.want)
 	}
+}
+
+// sendsInvalid records a write of a ConfigMap that has failed the API server's validation.
+func sendsInvalid(name string) reconciler {
+	return func(o *scriptedOperator, s *site) error {
+		o.writes.Add(written.Request{
+			Resource: corev1.Resource("configmaps"),
+			Name:     client.ObjectKey{Namespace: s.Namespace, Name: name},
+			At:       time.Now(),
+			Code:     http.StatusUnprocessableEntity,
+			Response: []byte(`{"details": {"causes": [{"field": "data", "message": "Required value"}]}}`),
+		})
+		return nil
+	}
+}
+
+// sendsMalformed records the creation of a ConfigMap that the API server could not decode.
+func sendsMalformed(o *scriptedOperator, _ *site) error {
+	o.malformed[written.Rejection{Resource: corev1.Resource("configmaps"), Causes: "cannot be handled", Malformed: true}] = time.Now()
+	time.Sleep(time.Millisecond) // the next request is later
+	return nil
+}
+
+// CheckSpecs fails if a new object lacks a child because an omission has made that invalid.
+func TestRejectedChild(t *testing.T) {
+	hasLostAccount := func(s *site) bool { return lacksAccount(s) && isUpdated(s) }
+
+	runCases(t, checkSpecs, []verdictCase{
+		{
+			name:        "for an omitted field",
+			script:      script{reconcile: when(lacksAccount, sendsInvalid("main"))},
+			wantFailure: "^without spec.account: the API server rejects the child ConfigMap default/main: data: Required value\n",
+		},
+		{name: "for an invented value", script: script{reconcile: when(hasInventedImage, sendsInvalid("main"))}},
+		{name: "only in an update", script: script{reconcile: when(hasLostAccount, sendsInvalid("extra"))}},
+		{name: "also for the sample", script: script{reconcile: inOrder(sendsInvalid("extra"), deploy)}},
+		{name: "a second attempt works", script: script{reconcile: when(lacksAccount, sendsInvalid("main"), deploy)}},
+		{
+			name:        "with a generated name, before a valid child",
+			script:      script{reconcile: when(lacksAccount, sendsInvalid(""), deploy)},
+			wantFailure: "^without spec.account: the API server rejects the child ConfigMap",
+		},
+		{
+			name:        "it cannot be decoded",
+			script:      script{reconcile: when(lacksAccount, sendsMalformed)},
+			wantFailure: "^without spec.account: .*ConfigMap.*cannot be handled",
+		},
+		{name: "a second attempt can be decoded", script: script{reconcile: when(lacksAccount, sendsMalformed, deploy)}},
+	})
+}
+
+// noName is the error of package keep for a child without a name.
+const noName = "ServiceAccount default/: the child has no name"
+
+// CheckSpecs fails if an omission leaves a child without a name for good.
+func TestNamelessChild(t *testing.T) {
+	const failure = "^without spec.account: a child is invalid: " + noName
+	stalled := func(message string) reconciler { return reports("Stalled", metav1.ConditionTrue, message) }
+
+	runCases(t, checkSpecs, []verdictCase{
+		{name: "in a condition", script: script{reconcile: when(lacksAccount, stalled(noName))}, wantFailure: failure},
+		{name: "another cause in the condition", script: script{reconcile: when(lacksAccount, stalled("set an account"))}},
+		{name: "also in the sample's condition", script: script{reconcile: stalled(noName)}},
+		{name: "in an error", script: script{reconcile: when(lacksAccount, fails(noName))}, wantFailure: failure},
+		{name: "the name arrives later", script: script{reconcile: when(lacksAccount, atFirst(4*time.Second, fails(noName)))}},
+		{name: "also in the sample's error", script: script{reconcile: fails(noName)}, wantWarnings: []string{"^fails in each reconcile"}},
+	})
 }

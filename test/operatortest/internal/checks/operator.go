@@ -1,0 +1,58 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"context"
+	"time"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
+)
+
+// Operator is what the checks need from a running operator. [rehearsal.Rehearsal] implements it,
+// and its methods have the details.
+type Operator interface {
+	Process
+	Monitor
+	Manifests
+}
+
+// Process controls the operator's process.
+type Process interface {
+	// StopOperator returns when the process has exited.
+	StopOperator() error
+	// RestartOperator returns when a new process is ready.
+	RestartOperator(ctx context.Context) error
+	// WithOperator calls request at a time when the operator's webhooks are available.
+	WithOperator(request func() error) error
+	// WaitInTest polls check until that returns nil, or the operator has failed. After limit, it
+	// returns a [rehearsal.TimeoutError].
+	WaitInTest(ctx context.Context, limit time.Duration, check func() error) error
+}
+
+// Monitor reports what the operator has done.
+type Monitor interface {
+	// Activity reads the metrics of the current process.
+	Activity(ctx context.Context) (rehearsal.Activity, error)
+	// LatestPanic returns the latest panic, or nil. Each panic has its own pointer.
+	LatestPanic() *rehearsal.Panic
+	// FailuresOf returns the errors that the current process has logged for an object.
+	FailuresOf(kind string, name types.NamespacedName) rehearsal.Failures
+	// MalformedWrites returns the writes whose object the API server could not use, each with the
+	// time of its last attempt.
+	MalformedWrites() map[written.Rejection]time.Time
+}
+
+// Manifests stands for the operator's CRDs and roles.
+type Manifests interface {
+	// Versions returns the versions in the CRD of kind, or nil if there is no such CRD.
+	Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion
+	// ExcuseNames says that the roles need not list a name that contains marker.
+	ExcuseNames(marker string)
+}

@@ -1,0 +1,93 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+// CheckSpecs warns once if it must remove the finalizers of an object that was ready.
+func TestStuckDeletion(t *testing.T) {
+	stuck := fails("the cleanup has failed")
+	slowCleanup := func(_ *scriptedOperator, s *site) error {
+		if time.Since(s.DeletionTimestamp.Time) < 7*time.Second { // more than longWait
+			return errors.New("not yet")
+		}
+		return nil
+	}
+
+	runCases(t, checkSpecs, []verdictCase{
+		{
+			name:         "the cleanup needs an optional field",
+			script:       script{reconcile: withFinalizer(deploy, when(lacksAccount, stuck))},
+			wantWarnings: []string{`^without spec.account was ready, .* finalizers \["example.com/site"\]\. Check the cleanup: Ready=True`},
+			wantNote:     "of the object without spec.account, which was ready",
+		},
+		{
+			name:         "each cleanup is stuck",
+			script:       script{reconcile: withFinalizer(deploy, stuck)},
+			wantWarnings: []string{"^with its own spec was ready, .* That happened 2 times in all"},
+			wantNote:     triedAll,
+		},
+		{
+			name:     "each cleanup is slow",
+			script:   script{reconcile: withFinalizer(deploy, slowCleanup)},
+			wantNote: triedAll,
+		},
+		{
+			name:     "the variant was not ready",
+			script:   script{reconcile: withFinalizer(when(hasInventedImage, reportsUnready), when(hasInventedImage, stuck))},
+			wantNote: `of the object with spec.image="invented.invalid", which was not ready`,
+		},
+		{
+			name:     "no status says whether the variant was ready",
+			script:   script{reconcile: withFinalizer(doesNothing, when(hasInventedImage, stuck))},
+			wantNote: "which was not ready",
+		},
+		{
+			name:     "the cleanup respects a switch",
+			script:   script{reconcile: withFinalizer(doesNothing, when(isProtected, stuck))},
+			wantNote: `with spec.protected=true did not finish, so CheckSpecs gave it its own spec back\.\nCheckSpecs tried 4 of 4 variants\.\z`,
+		},
+	})
+}
+
+// CheckSpecs stops with a warning if it cannot get rid of the object or a child.
+func TestImpossibleDeletion(t *testing.T) {
+	writesWithFinalizer := func(name string) reconciler {
+		return func(o *scriptedOperator, s *site) error {
+			child := configMap(name, "")
+			child.Finalizers = []string{"example.com/other"}
+			if !o.exists(child) {
+				o.write(child)
+			}
+			return deploy(o, s)
+		}
+	}
+
+	runCases(t, checkSpecs, []verdictCase{
+		{
+			name:         "a webhook denies each deletion",
+			script:       script{webhook: denies(always, "delete")},
+			wantWarnings: []string{"^stopped CheckSpecs early: deleting the object: .*denied$"},
+		},
+		{
+			name:     "a webhook respects a switch",
+			script:   script{reconcile: doesNothing, webhook: denies(isProtected, "delete")},
+			wantNote: triedAll,
+		},
+		{
+			name:         "a child has a finalizer",
+			script:       script{reconcile: writesWithFinalizer("main-data")},
+			wantWarnings: []string{"^stopped CheckSpecs early: .*its child ConfigMap default/main-data is still being deleted"},
+		},
+		{
+			name:     "a shared object has a finalizer",
+			script:   script{reconcile: writesWithFinalizer("shared")},
+			wantNote: triedAll,
+		},
+	})
+}
