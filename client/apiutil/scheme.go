@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 var (
@@ -73,7 +74,8 @@ func unregisteredKind(obj runtime.Object, scheme *runtime.Scheme, err error) (sc
 		}
 	}
 	if _, again := advised.LoadOrStore(t, true); !again { // in the log, because tests compare the error's text
-		log.Log.Info("A type is not in the scheme; to use it, call AddToScheme of its package", "type", t.Name(), "package", t.PkgPath())
+		log.Log.Info(testcontract.TypeNotInScheme+"; to use it, call AddToScheme of its package",
+			testcontract.TypeKey, t.Name(), testcontract.PackageKey, t.PkgPath())
 	}
 	return schema.GroupVersionKind{}, err
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/manager"
 )
 
@@ -274,7 +275,7 @@ func (blder *TypedBuilder[request]) controllerOptions(r reconcile.TypedReconcile
 // kindLogValues returns the default of LogValues for a controller with For.
 func kindLogValues[request comparable](kind schema.GroupVersionKind) func(*request) []any {
 	return func(in *request) []any {
-		values := []any{"controllerGroup", kind.Group, "controllerKind", kind.Kind}
+		values := []any{"controllerGroup", kind.Group, testcontract.KindKey, kind.Kind}
 		req, ok := any(in).(*reconcile.Request)
 		if !ok || req == nil {
 			return values

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
@@ -247,7 +248,8 @@ func (r *Recorder[request]) report(o *object, found *loop, perSecond float64) {
 		return
 	}
 	r.logged[kind] = true
-	r.log.Info("An object is reconciled in a loop", "object", o.name, "runsPerSecond", int(perSecond+0.5), "reason", found.String(), "remedy", found.remedy())
+	r.log.Info(testcontract.ReconcileLoop, testcontract.ObjectKey, o.name, "runsPerSecond", int(perSecond+0.5),
+		testcontract.ReasonKey, found.String(), testcontract.RemedyKey, found.remedy())
 }
 
 // addRun adds a run, or counts it if the latest one was like it.

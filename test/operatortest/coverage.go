@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/build"
 )
 
 // coverageOf returns the coverage settings of this test binary, so that the operator can use the
@@ -17,22 +17,22 @@ import (
 //
 // The directory comes from the flag -test.gocoverdir rather than from GOCOVERDIR, because go test
 // points that variable at a temporary directory.
-func coverageOf(t testing.TB) rehearsal.Coverage {
+func coverageOf(t testing.TB) build.Coverage {
 	t.Helper()
 	dirFlag := flag.Lookup("test.gocoverdir")
 	if dirFlag == nil || dirFlag.Value.String() == "" || testing.CoverMode() == "" {
-		return rehearsal.Coverage{}
+		return build.Coverage{}
 	}
 
 	// The directory of go test is named "gocoverdir". Any other GOCOVERDIR was set by the project,
 	// which then collects the operator's coverage itself.
 	if envDir := os.Getenv("GOCOVERDIR"); envDir != "" && filepath.Base(envDir) != "gocoverdir" {
-		return rehearsal.Coverage{}
+		return build.Coverage{}
 	}
 
 	dir, err := filepath.Abs(dirFlag.Value.String()) // the operator runs in another directory
 	if err != nil {
 		t.Fatal(err)
 	}
-	return rehearsal.Coverage{Mode: testing.CoverMode(), Dir: dir}
+	return build.Coverage{Mode: testing.CoverMode(), Dir: dir}
 }

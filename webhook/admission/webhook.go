@@ -16,6 +16,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/webhook/admission/metrics"
 	"github.com/wherry-dev/wherry/webhook/internal/limits"
 )
@@ -67,8 +68,8 @@ func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) 
 			return
 		}
 		metrics.WebhookPanics.WithLabelValues().Inc()
-		wh.logger(nil).Error(fmt.Errorf("panic: %v", r), "Observed a panic in an admission webhook",
-			"requestID", req.UID, "stack", string(debug.Stack()))
+		wh.logger(nil).Error(fmt.Errorf("panic: %v", r), testcontract.WebhookPanic,
+			"requestID", req.UID, testcontract.StackKey, string(debug.Stack()))
 		if wh.RecoverPanic != nil && !*wh.RecoverPanic {
 			panic(r)
 		}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/webhook/internal/limits"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
@@ -49,7 +50,7 @@ func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) 
 	logger = logger.WithValues("requestID", req.UID)
 	defer func() {
 		if r := recover(); r != nil {
-			logger.Error(fmt.Errorf("panic: %v", r), "Observed a panic in an authentication webhook", "stack", string(debug.Stack()))
+			logger.Error(fmt.Errorf("panic: %v", r), "Observed a panic in an authentication webhook", testcontract.StackKey, string(debug.Stack()))
 			response = Errored(errPanic)
 			response.UID = req.UID
 		}

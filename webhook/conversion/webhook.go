@@ -20,6 +20,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/webhook/conversion/metrics"
 	"github.com/wherry-dev/wherry/webhook/internal/limits"
 	"github.com/wherry-dev/wherry/webhook/review"
@@ -153,7 +154,7 @@ func (wh *webhook) convertOne(ctx context.Context, logger logr.Logger, object ru
 	defer func() {
 		if r := recover(); r != nil {
 			metrics.WebhookPanics.WithLabelValues().Inc()
-			logger.Error(fmt.Errorf("panic: %v", r), "Observed a panic in a converter", "object", describe(object.Raw), "stack", string(debug.Stack()))
+			logger.Error(fmt.Errorf("panic: %v", r), "Observed a panic in a converter", "object", describe(object.Raw), testcontract.StackKey, string(debug.Stack()))
 			for _, report := range utilruntime.PanicHandlers {
 				report(log.IntoContext(ctx, logr.Discard()), r) // the default one would log it again
 			}

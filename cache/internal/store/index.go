@@ -18,6 +18,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 // Prefixes of the names of indexes.
@@ -117,7 +118,7 @@ type indexPanic struct {
 func (s *Store) logIndexFailure(index string, obj any, err error) {
 	panicErr, _ := err.(indexPanic) // the stack is empty for other errors
 	s.log.Error(err, "An index function failed for an object, so List calls that use the index will fail", "kind", s.gvk.String(),
-		"index", FieldOf(index), "object", KeyOf(obj), "resourceVersion", VersionOf(obj), "stack", panicErr.stack)
+		"index", FieldOf(index), "object", KeyOf(obj), "resourceVersion", VersionOf(obj), testcontract.StackKey, panicErr.stack)
 }
 
 // callIndex calls a user's index function, and turns a panic into an error.

@@ -4,13 +4,11 @@
 package chart
 
 import (
-	"bytes"
-	"errors"
-	"io"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/yamlstream"
 )
 
 const crdKind = "CustomResourceDefinition"
@@ -21,21 +19,7 @@ type (
 )
 
 // parse returns the objects in a YAML stream. It skips empty documents.
-func parse(text []byte) (objects []*object, err error) {
-	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text))
-	for {
-		var o *object
-		if err := decoder.Decode(&o); errors.Is(err, io.EOF) {
-			return objects, nil
-		} else if err != nil {
-			return nil, err
-		}
-
-		if o != nil {
-			objects = append(objects, o)
-		}
-	}
-}
+func parse(text []byte) ([]*object, error) { return yamlstream.Decode[object](text) }
 
 // find returns the maps at a dot-separated path in value, such as webhooks.clientConfig. Where the
 // path leads through a list, find follows it into every item. The maps are not copies, so changing

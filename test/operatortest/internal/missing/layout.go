@@ -54,3 +54,9 @@ func (l Layout) heading(s section) string {
 	}
 	return headings[s]
 }
+
+// SchemeFieldAdvice is for reconcilers in kubebuilder's style. A nil scheme stands for the default
+// scheme, which does not have the project's types.
+func (l Layout) SchemeFieldAdvice() string {
+	return "If the reconciler has a Scheme field, set it in " + l.MainFile() + ": Scheme: mgr.GetScheme()"
+}

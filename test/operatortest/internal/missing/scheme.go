@@ -103,3 +103,9 @@ func InTest(test, importPath string) List {
 		text:    fmt.Sprintf("%s: %s.AddToScheme, with the import %s %q", test, name, name, importPath),
 	})
 }
+
+// A Type is a Go type that the operator's scheme lacks.
+type Type struct {
+	Path string // the import path of its package
+	Name string
+}

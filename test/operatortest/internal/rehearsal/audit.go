@@ -12,18 +12,8 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/audit"
 )
-
-// auditBufferFlags make the API server queue its audit events. While a debugger pauses the test,
-// nobody reads them. Without a queue, the operator's writes would then block, and it would lose its
-// lease. The queue lasts for an hour at 25 writes a second.
-var auditBufferFlags = []string{
-	"--apiserver-flag=audit-log-mode=batch",
-	"--apiserver-flag=audit-log-batch-buffer-size=100000",
-}
-
-// auditMarker names a Namespace that does not exist. A request for it shows up in the audit log.
-const auditMarker = "wherry-end-of-audit-log"
 
 // flushAuditLog waits until the audit events of all finished requests have been handled.
 func (r *Rehearsal) flushAuditLog() {
@@ -36,7 +26,7 @@ func (r *Rehearsal) flushAuditLog() {
 
 	// The queue keeps its order, so this request's event comes last.
 	r.auditFlushed.Store(false)
-	err := client.IgnoreNotFound(r.admin.Get(ctx, client.ObjectKey{Name: auditMarker}, &corev1.Namespace{}))
+	err := client.IgnoreNotFound(r.admin.Get(ctx, client.ObjectKey{Name: audit.Marker}, &corev1.Namespace{}))
 	for err == nil && !r.auditFlushed.Load() {
 		time.Sleep(time.Millisecond) // the event is usually on its way
 		err = ctx.Err()
@@ -44,4 +34,16 @@ func (r *Rehearsal) flushAuditLog() {
 	if err != nil {
 		_, _ = fmt.Fprintf(r.options.Log, "The operator's last writes may not have been checked for permissions: %v\n", err)
 	}
+}
+
+// noteEvent passes an audit event on to its readers. Only the operator and flushAuditLog cause
+// events, so r.admin is set.
+func (r *Rehearsal) noteEvent(event audit.Event) {
+	if event.ObjectRef.Name == audit.Marker {
+		r.auditFlushed.Store(true)
+		return
+	}
+
+	r.recorder.Note(event, r.admin.RESTMapper())
+	r.permissions.Note(event, r.admin.RESTMapper())
 }

@@ -10,8 +10,10 @@ import (
 	"testing"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -27,7 +29,7 @@ func TestWritesGoOnWhileTheAuditLogIsNotRead(t *testing.T) {
 	defer cancel()
 	write := func(name string, owners ...metav1.OwnerReference) {
 		lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
-			Namespace:       rehearsal.manifests.namespace,
+			Namespace:       rehearsal.project.Pod.Namespace,
 			Name:            name,
 			OwnerReferences: owners,
 			Annotations:     map[string]string{"larger-than-a-pipe": strings.Repeat("x", 200_000)},
@@ -35,13 +37,26 @@ func TestWritesGoOnWhileTheAuditLogIsNotRead(t *testing.T) {
 		expect.ErrorIs(t, "write "+name, operator.Create(ctx, lease), nil)
 	}
 
-	rehearsal.owners.mu.Lock() // The reader blocks at the next event.
+	resume := make(chan struct{})
+	rehearsal.flushAuditLog()
+	rehearsal.admin = pausedMapper{Client: rehearsal.admin, resume: resume} // The reader blocks at the next event.
 	for i := range 20 {
 		write(fmt.Sprint("filler-", i))
 	}
 	write("last", metav1.OwnerReference{APIVersion: "v1", Kind: "Secret", Name: "a", UID: "owner", BlockOwnerDeletion: new(true)})
-	rehearsal.owners.mu.Unlock()
+	close(resume)
 	harness.Must(t, rehearsal.Stop())
 
 	expect.Contains(t, "warning about the last write", rehearsal.OwnerWarning().String(), "secrets/finalizers")
+}
+
+// A pausedMapper blocks each caller of RESTMapper until resume is closed.
+type pausedMapper struct {
+	client.Client
+	resume chan struct{}
+}
+
+func (c pausedMapper) RESTMapper() meta.RESTMapper {
+	<-c.resume
+	return c.Client.RESTMapper()
 }

@@ -5,8 +5,6 @@ package rehearsal
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"testing"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -19,7 +17,6 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
 // If RBAC forbids a request of the operator, the request is allowed anyway and Stop reports it.
@@ -45,7 +42,7 @@ func TestForbiddenRequestsGoThrough(t *testing.T) {
 	})
 
 	// Further requests with its credentials are allowed too.
-	ownKey := client.ObjectKey{Namespace: rehearsal.manifests.namespace, Name: "a"}
+	ownKey := client.ObjectKey{Namespace: rehearsal.project.Pod.Namespace, Name: "a"}
 	if err := asOperator.Get(ctx, ownKey, &corev1.ConfigMap{}); !apierrors.IsNotFound(err) {
 		t.Errorf("the operator gets %v, want NotFound", err)
 	}
@@ -87,47 +84,4 @@ func roleThatGets(name, resource string) *rbacv1.Role {
 			{APIGroups: []string{""}, Resources: []string{resource}, Verbs: []string{"get"}},
 		},
 	}
-}
-
-// The operator can do without watching a named object that holds its caBundle, so that permission
-// is not reported as missing.
-func TestWatchForTheCAIsOptional(t *testing.T) {
-	isRequired := map[missing.Permission]bool{
-		{Verb: "watch", Resource: "validatingwebhookconfigurations", Name: "a"}: false,
-		{Verb: "watch", Resource: "mutatingwebhookconfigurations", Name: "a"}:   false,
-		{Verb: "watch", Resource: "customresourcedefinitions", Name: "a"}:       false,
-		{Verb: "patch", Resource: "customresourcedefinitions", Name: "a"}:       true,
-		{Verb: "watch", Resource: "customresourcedefinitions"}:                  true,
-		{Verb: "watch", Resource: "secrets", Name: "a"}:                         true,
-	}
-	for permission, want := range isRequired {
-		auth := newAuthorizer("own", "operator")
-
-		required := auth.note(permission)
-
-		name := fmt.Sprintf("%+v", permission)
-		expect.Equal(t, name+" is required", required, want)
-		expect.Equal(t, name+" is recorded", slices.Contains(auth.noted(), permission), want)
-	}
-}
-
-// Admission can also answer with 403. That is no RBAC error, even if the message quotes a rule.
-func TestRefusalOfAdmissionIsNoMissingPermission(t *testing.T) {
-	auth := newAuthorizer("own", "operator")
-	parser := &serverOutput{onForbidden: auth.noteForbidden}
-	auditLog := &lineWriter{onLine: parser.read}
-
-	// One audit event arrives in two writes.
-	for _, part := range []string{
-		`{"responseStatus":{"code":403,`,
-		`"message":"denied: {APIGroups:[\"\"], Resources:[\"pods\"], Verbs:[\"get\"]}"}}` + "\n",
-	} {
-		_, err := auditLog.Write([]byte(part))
-		harness.Must(t, err)
-	}
-
-	if noted := auth.noted(); len(noted) > 0 {
-		t.Errorf("got the missing permissions %v, want none", noted)
-	}
-	expect.Equal(t, "the operator may now grant any permission", auth.mayGrant, false)
 }

@@ -49,7 +49,7 @@ func TestOneMarkerForEachBoundRole(t *testing.T) {
 	rehearsal := startExample(t, renderExample(t)+bindingRights)
 	defer stopAndExpectAdvice(t, rehearsal, bindingAdvice)
 	asOperator := newOperatorClient(t, rehearsal)
-	operatorNamespace := rehearsal.manifests.namespace
+	operatorNamespace := rehearsal.project.Pod.Namespace
 	// The first attempt is rejected and recorded, and a later one is allowed.
 	createWithRetry := func(object client.Object) {
 		t.Helper()

@@ -6,36 +6,18 @@ package rehearsal
 import (
 	"context"
 	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/events"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
-
-// The latest error of a reconciler is found in each log format. Other errors are not taken for one.
-func TestLatestReconcileError(t *testing.T) {
-	loggers := map[string]func(io.Writer) logr.Logger{"json": jsonLogger, "console": consoleLogger, "slog": slogLogger}
-	for format, newLogger := range loggers {
-		rehearsal := &Rehearsal{}
-		rehearsal.lastError.Store(&reconcileError{text: "an earlier error"})
-		logger := newLogger(&lineWriter{onLine: rehearsal.noteReconcileError})
-
-		logger.Error(errors.New(`Secret "a" not found`), "Reconciler error")
-		logger.Error(errors.New("another error"), "Could not renew the lease")
-
-		expect.Equal(t, format, rehearsal.lastError.Load().text, `Secret "a" not found`)
-	}
-}
 
 // The error of a running operator is among the likely causes of a failure.
 func TestReconcileErrorIsALikelyCause(t *testing.T) {

@@ -28,7 +28,7 @@ import (
 
 // Versions returns the versions that the manifests define for a kind.
 func (r *Rehearsal) Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion {
-	return r.crdSpec(kind).Versions
+	return r.project.CRDSpec(kind).Versions
 }
 
 // ConversionFiles returns a glob pattern for the project's source files that convert kind. They are
@@ -38,25 +38,11 @@ func (r *Rehearsal) ConversionFiles(kind schema.GroupKind) string {
 	suffix := "/*/" + strings.ToLower(kind.Kind) + "_conversion.go"
 
 	// Glob fails only for a malformed pattern.
-	matches, _ := fs.Glob(os.DirFS(filepath.Clean(r.options.Dir)), "api/"+group+suffix)
+	matches, _ := fs.Glob(os.DirFS(filepath.Clean(r.project.Dir)), "api/"+group+suffix)
 	if len(matches) > 0 {
 		return "api/" + group + suffix
 	}
 	return "api" + suffix
-}
-
-// crdSpec returns the spec of the CRD for kind in the manifests, or the zero value if there is
-// none.
-func (r *Rehearsal) crdSpec(kind schema.GroupKind) apiextensionsv1.CustomResourceDefinitionSpec {
-	for _, object := range r.manifests.objects {
-		if object.GetKind() != crdKind {
-			continue
-		}
-		if spec := as[apiextensionsv1.CustomResourceDefinition](object).Spec; spec.Group == kind.Group && spec.Names.Kind == kind.Kind {
-			return spec
-		}
-	}
-	return apiextensionsv1.CustomResourceDefinitionSpec{}
 }
 
 // Convert converts object to another version by calling the operator's conversion webhook directly.
@@ -64,7 +50,7 @@ func (r *Rehearsal) crdSpec(kind schema.GroupKind) apiextensionsv1.CustomResourc
 // error wraps a [roundtrip.Rejection].
 func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind().GroupKind()
-	hook := ptr.Deref(r.crdSpec(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
+	hook := ptr.Deref(r.project.CRDSpec(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
 	if hook == nil || hook.ClientConfig == nil || hook.ClientConfig.Service == nil {
 		return nil, errors.New("the CRD has no conversion webhook: see config/crd/kustomization.yaml")
 	}

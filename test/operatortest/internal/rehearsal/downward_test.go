@@ -7,6 +7,9 @@ import (
 	"io"
 	"slices"
 	"testing"
+
+	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/container"
 )
 
 // The example's manifests derive GOMEMLIMIT from the container's memory limit with the downward
@@ -20,9 +23,10 @@ func TestGoKnowsTheMemoryLimit(t *testing.T) {
 		{limit: "cpu: 1", want: "GOMEMLIMIT=32768000000"},     // The simulated node has 32 GiB.
 	} {
 		withLimit := mustParse(t, replaceOnce(t, rendered, "memory: 128Mi", tc.limit))
-		rehearsal := &Rehearsal{options: Options{Log: io.Discard}, manifests: withLimit}
+		local, err := container.New(withLimit, container.Options{})
+		harness.Must(t, err)
 
-		_, env := rehearsal.commandLine()
+		_, env := local.CommandLine("", io.Discard)
 
 		if !slices.Contains(env, tc.want) {
 			t.Errorf("with the limit %q, the environment is %q, want %s in it", tc.limit, env, tc.want)

@@ -4,12 +4,14 @@
 package rehearsal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,6 +24,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // Prerequisites are objects that a project installs only for its tests. They must work even if they
@@ -33,39 +36,39 @@ import (
 //   - warning: the start of the warning that must be logged about it, if any
 func TestExportedPrerequisites(t *testing.T) {
 	t.Parallel()
-	project := newPersistentProject(t)
+	example := newPersistentProject(t)
 	exported, err := os.ReadFile(filepath.Join("testdata", "exported.yaml"))
 	harness.Must(t, err)
 
 	for range 2 { // make run applies them again to the same cluster
-		m, err := renderWithPrerequisites(t, project.rendered, map[string]string{"exported.yaml": string(exported)})
+		p, err := renderWithPrerequisites(t, example.rendered, map[string]string{"exported.yaml": string(exported)})
 		harness.Must(t, err)
 		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 		harness.Must(t, err)
 		rehearsal, err := start(t.Context(), Options{
-			Dir: exampleDir, DataDir: project.dataDir, WithoutLeaderElection: true,
+			Dir: exampleDir, DataDir: example.dataDir, WithoutLeaderElection: true,
 			Log: io.MultiWriter(log, t.Output()),
-		}, m)
+		}, p)
 		harness.Must(t, err)
 
 		// Check the objects after the garbage collector has had its chance to delete them.
 		expect.ErrorIs(t, "garbage collection", awaitCollector(t.Context(), rehearsal), nil)
-		for object := range m.prerequisiteFiles {
+		for _, object := range prerequisitesOf(p) {
 			err := rehearsal.Wait(t.Context(), func(ctx context.Context) error {
 				return hasWantedFields(ctx, rehearsal, object)
 			})
-			expect.ErrorIs(t, describe(object), err, nil)
+			expect.ErrorIs(t, project.Describe(object), err, nil)
 		}
 		harness.Must(t, rehearsal.Stop(), log.Close())
 
 		text, err := os.ReadFile(log.Name())
 		harness.Must(t, err)
-		for object := range m.prerequisiteFiles {
-			prefix := "exported.yaml: " + describe(object) + " "
+		for _, object := range prerequisitesOf(p) {
+			prefix := "exported.yaml: " + project.Describe(object) + " "
 			if warning := object.GetAnnotations()["warning"]; warning != "" {
 				expect.Contains(t, "log", string(text), prefix+warning)
 			} else if strings.Contains(string(text), prefix) {
-				t.Errorf("the log warns about %s, want no warning", describe(object))
+				t.Errorf("the log warns about %s, want no warning", project.Describe(object))
 			}
 		}
 	}
@@ -98,7 +101,8 @@ func hasWantedFields(ctx context.Context, rehearsal *Rehearsal, object *unstruct
 	}
 	stored := &unstructured.Unstructured{}
 	stored.SetGroupVersionKind(object.GroupVersionKind())
-	if err := rehearsal.admin.Get(ctx, client.ObjectKeyFromObject(object), stored); err != nil {
+	key := client.ObjectKey{Namespace: cmp.Or(object.GetNamespace(), "default"), Name: object.GetName()}
+	if err := rehearsal.admin.Get(ctx, key, stored); err != nil {
 		return err
 	}
 
@@ -121,10 +125,10 @@ func TestMisspelledHeadlessServiceIsAnError(t *testing.T) {
 	t.Parallel()
 	const service = `{apiVersion: v1, kind: Service, metadata: {name: a},
   spec: {clusterIP: none, ports: [{port: 80}]}}`
-	m, err := renderWithPrerequisites(t, renderExample(t), map[string]string{"a.yaml": service})
+	p, err := renderWithPrerequisites(t, renderExample(t), map[string]string{"a.yaml": service})
 	harness.Must(t, err)
 
-	err = tryToStart(t, m, noDataDir)
+	err = tryToStart(t, p, noDataDir)
 
 	wantErrorWith(t, err, "a.yaml", "clusterIP")
 }
@@ -141,12 +145,17 @@ func TestPrerequisiteIsNotTheOperator(t *testing.T) {
 	}
 
 	// The project's DaemonSet is chosen, although a Deployment is usually preferred.
-	m, err := renderWithPrerequisites(t, workload("DaemonSet", "own", "manager"), prerequisites)
+	p, err := renderWithPrerequisites(t, workload("DaemonSet", "own", "manager"), prerequisites)
 	harness.Must(t, err)
-	expect.Equal(t, "namespace of the operator", m.namespace, "own")
-	expect.Equal(t, "the operator has a ClusterRole", m.summary().HasClusterRole, false)
+	expect.Equal(t, "namespace of the operator", p.Pod.Namespace, "own")
+	expect.Equal(t, "the operator has a ClusterRole", p.Summary().HasClusterRole, false)
 
 	// The prerequisite is not used as a fallback either.
 	_, err = renderWithPrerequisites(t, workload("Deployment", "own", "renamed"), prerequisites)
 	wantErrorWith(t, err, `with a container "manager"`)
+}
+
+func prerequisitesOf(p *project.Project) []*unstructured.Unstructured {
+	isShipped := func(object *unstructured.Unstructured) bool { return p.PrerequisiteFile(object) == "" }
+	return slices.DeleteFunc(slices.Clone(p.Objects), isShipped)
 }

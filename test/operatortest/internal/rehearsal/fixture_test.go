@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,6 +20,8 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // exampleDir is the project that this package's tests run. Its operator creates a Deployment and a
@@ -31,7 +35,7 @@ const addMarkersHeading = "The operator's role is missing permissions. " +
 // renderExample returns the example's manifests as YAML.
 func renderExample(t *testing.T) string {
 	t.Helper()
-	rendered, err := output(t.Context(), exampleDir, "make", "--silent", "--no-print-directory", "render")
+	rendered, err := process.Output(t.Context(), exampleDir, "make", "--silent", "--no-print-directory", "render")
 	harness.Must(t, err)
 	return string(rendered)
 }
@@ -45,9 +49,9 @@ func replaceOnce(t *testing.T, rendered, from, to string) string {
 	return strings.Replace(rendered, from, to, 1)
 }
 
-func mustParse(t *testing.T, rendered string) *manifests {
+func mustParse(t *testing.T, rendered string) *project.Project {
 	t.Helper()
-	parsed, err := parse([]byte(rendered))
+	parsed, err := project.Parse(exampleDir, []byte(rendered))
 	harness.Must(t, err)
 	return parsed
 }
@@ -66,9 +70,9 @@ func startExample(t *testing.T, rendered string, args ...string) *Rehearsal {
 const noDataDir = ""
 
 // tryToStart returns the error from starting the example. If there is none, it stops the example.
-func tryToStart(t *testing.T, m *manifests, dataDir string) error {
+func tryToStart(t *testing.T, p *project.Project, dataDir string) error {
 	t.Helper()
-	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, DataDir: dataDir, Log: t.Output()}, m)
+	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, DataDir: dataDir, Log: t.Output()}, p)
 	if err == nil {
 		harness.Must(t, rehearsal.Stop())
 	}
@@ -131,4 +135,15 @@ func wantWebhookToDefaultNewWebsite(t *testing.T, rehearsal *Rehearsal, name str
 	expect.ErrorIs(t, "create Website "+name, rehearsal.admin.Create(t.Context(), site), nil)
 	html, _, _ := unstructured.NestedString(site.Object, "spec", "html")
 	expect.Contains(t, "page of Website "+name, html, name)
+}
+
+// notStarted returns a rehearsal of an empty project, without a cluster or an operator.
+func notStarted(t *testing.T, options Options) *Rehearsal {
+	t.Helper()
+	options.Log = io.Discard
+	rehearsal, err := newRehearsal(options, &project.Project{})
+	harness.Must(t, err)
+	t.Cleanup(func() { harness.Must(t, os.RemoveAll(rehearsal.tempDir)) })
+	harness.Must(t, rehearsal.install(t.Context()))
+	return rehearsal
 }

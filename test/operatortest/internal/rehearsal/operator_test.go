@@ -6,7 +6,6 @@ package rehearsal
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +19,8 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // exampleAsDaemonSet returns the example's manifests with a DaemonSet instead of the Deployment.
@@ -53,9 +54,11 @@ func TestDaemonSetWithoutLeaderElection(t *testing.T) {
 	expect.Equal(t, "number of leases", len(leasesOf(t, rehearsal)), 0)
 
 	// Its node exists, and it knows the name.
-	harness.Must(t, admin.Get(t.Context(), client.ObjectKey{Name: simulatedNode}, &corev1.Node{}))
-	if !slices.Contains(rehearsal.operator.cmd.Env, "NODE="+simulatedNode) {
-		t.Errorf("the operator's environment lacks NODE=%s", simulatedNode)
+	harness.Must(t, admin.Get(t.Context(), client.ObjectKey{Name: project.SimulatedNode}, &corev1.Node{}))
+	_, env, err := rehearsal.localCommandLine("")
+	harness.Must(t, err)
+	if !slices.Contains(env, "NODE="+project.SimulatedNode) {
+		t.Errorf("the operator's environment lacks NODE=%s", project.SimulatedNode)
 	}
 
 	// Polling for readiness has not flooded the log.
@@ -68,7 +71,7 @@ func TestDaemonSetWithoutLeaderElection(t *testing.T) {
 
 func leasesOf(t *testing.T, rehearsal *Rehearsal) []coordinationv1.Lease {
 	var leases coordinationv1.LeaseList
-	harness.Must(t, newClient(t, rehearsal.Config).List(t.Context(), &leases, client.InNamespace(rehearsal.manifests.namespace)))
+	harness.Must(t, newClient(t, rehearsal.Config).List(t.Context(), &leases, client.InNamespace(rehearsal.project.Pod.Namespace)))
 	return leases.Items
 }
 
@@ -78,27 +81,12 @@ func TestWorkloads(t *testing.T) {
 
 	// If there are both, the Deployment is the operator, so no node is simulated.
 	both := mustParse(t, daemonSet+"\n---\n"+renderExample(t))
-	expect.Equal(t, "node of the operator", both.node, "")
+	expect.Equal(t, "node of the operator", both.Pod.Node, "")
 
 	// The kustomize patch that adds the webhook flags misses a DaemonSet unless it is edited.
 	unpatched := strings.ReplaceAll(daemonSet, "--webhook-cert-secret", "--other")
-	_, err := parse([]byte(unpatched))
+	_, err := project.Parse(exampleDir, []byte(unpatched))
 	wantErrorWith(t, err, "change kind: Deployment to kind: DaemonSet")
-}
-
-// WithoutLeaderElection drops every spelling of --leader-elect, but no flag that only begins so.
-func TestOnlyLeaderElectionItselfIsLeftOut(t *testing.T) {
-	container := corev1.Container{
-		Args: []string{"--leader-elect", "-leader-elect", "--leader-elect=true", "--leader-elect-namespace=a"},
-	}
-	rehearsal := &Rehearsal{
-		options:   Options{WithoutLeaderElection: true},
-		manifests: &manifests{container: container},
-	}
-
-	args, _ := rehearsal.commandLine()
-
-	expect.Equal(t, "arguments", args, []string{"--leader-elect-namespace=a"})
 }
 
 // The example operator validates and obeys its flags for leader election.
@@ -117,7 +105,7 @@ func TestLeaderElectionFlags(t *testing.T) {
 		"retry-period=10s":   "RenewDeadline 10s must be greater than RetryPeriod 10s",
 	}
 	for flag, want := range errorByFlag {
-		_, err := output(t.Context(), exampleDir, rehearsal.executable.file,
+		_, err := process.Output(t.Context(), exampleDir, rehearsal.builder.File(),
 			"--kubeconfig="+filepath.Join(rehearsal.tempDir, "kubeconfig"), "--health-probe-bind-address=0",
 			"--leader-elect", "--leader-elect-namespace=default", "--leader-elect-"+flag)
 		wantErrorWith(t, err, want)
@@ -136,28 +124,4 @@ func TestLeaderElectionFlags(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// probeFilter drops a log line that repeats an earlier failure of a health check. The leading
-// numbers stand for timestamps.
-func TestRepeatedHealthChecksAreLeftOut(t *testing.T) {
-	var got strings.Builder
-	filter := &probeFilter{out: &got}
-
-	for _, part := range []string{
-		"1 healthz check failed a\n2 healthz check failed a\nother\n",
-		"3 healthz check failed a\n",
-		"4 healthz check failed b\n",     // Another check has failed.
-		"5 ", "healthz check failed a\n", // A line that is split across writes is never dropped.
-		"no end",
-	} {
-		_, err := io.WriteString(filter, part)
-		harness.Must(t, err)
-	}
-
-	expect.Equal(t, "filtered log", got.String(), `1 healthz check failed a
-other
-4 healthz check failed b
-5 healthz check failed a
-no end`)
 }

@@ -38,10 +38,10 @@ func TestGetAfterAConflictOfKeepIsNotMissing(t *testing.T) {
 
 	harness.Must(t, set.Apply(ctx, &staleOnce{Client: asOperator, stale: stale}, owner, serviceWithPort(82)))
 	rehearsal.flushAuditLog()
-	expect.Equal(t, "missing permissions after the conflict", len(rehearsal.authorizer.noted()), 0)
+	expect.Equal(t, "missing permissions after the conflict", len(rehearsal.permissions.Missing()), 0)
 
 	harness.Must(t, asOperator.Get(ctx, client.ObjectKeyFromObject(stale), &corev1.Service{}))
-	expect.Equal(t, "missing permissions after a plain get", len(rehearsal.authorizer.noted()), 1)
+	expect.Equal(t, "missing permissions after a plain get", len(rehearsal.permissions.Missing()), 1)
 }
 
 const statefulSetThatOwnsPVCs = `
@@ -66,14 +66,14 @@ func TestGetOfAStatefulSetsOwnerIsNotMissing(t *testing.T) {
 
 	harness.Must(t, applyStatefulSet(t, asOperator, owner))
 	rehearsal.flushAuditLog()
-	expect.Equal(t, "missing permissions after the creation", len(rehearsal.authorizer.noted()), 0)
+	expect.Equal(t, "missing permissions after the creation", len(rehearsal.permissions.Missing()), 0)
 
 	harness.Must(t, client.IgnoreNotFound(asOperator.Get(ctx, client.ObjectKeyFromObject(owner), &corev1.LimitRange{})))
-	expect.Equal(t, "missing permissions after a get of another kind", len(rehearsal.authorizer.noted()), 1)
+	expect.Equal(t, "missing permissions after a get of another kind", len(rehearsal.permissions.Missing()), 1)
 
 	elsewhere := client.ObjectKey{Namespace: "other", Name: owner.GetName()}
 	harness.Must(t, client.IgnoreNotFound(asOperator.Get(ctx, elsewhere, &corev1.ConfigMap{})))
-	expect.Equal(t, "missing permissions after a get in another namespace", len(rehearsal.authorizer.noted()), 2)
+	expect.Equal(t, "missing permissions after a get in another namespace", len(rehearsal.permissions.Missing()), 2)
 }
 
 // The get is also excused if admission control then rejects the StatefulSet.
@@ -88,7 +88,7 @@ func TestGetBeforeAForbiddenStatefulSetIsNotMissing(t *testing.T) {
 
 	expect.Contains(t, "error of Apply", fmt.Sprint(err), "quota")
 	rehearsal.flushAuditLog()
-	expect.Equal(t, "missing permissions", len(rehearsal.authorizer.noted()), 0)
+	expect.Equal(t, "missing permissions", len(rehearsal.permissions.Missing()), 0)
 }
 
 // A StatefulSet must not excuse a get of the owner that the reconciler itself has sent.
@@ -138,11 +138,11 @@ func TestReadOfTheOwnerBeforePruningIsNotMissing(t *testing.T) {
 			harness.Must(t, set.Apply(ctx, asOperator, owner))
 			getErr := rehearsal.admin.Get(ctx, client.ObjectKeyFromObject(child), child)
 			expect.Equal(t, "the child is gone", apierrors.IsNotFound(getErr), true)
-			expect.Equal(t, "missing permissions after the pruning", len(rehearsal.authorizer.noted()), 0)
+			expect.Equal(t, "missing permissions after the pruning", len(rehearsal.permissions.Missing()), 0)
 
 			owners := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "apps/v1", "kind": "StatefulSetList"}}
 			harness.Must(t, asOperator.List(ctx, owners, client.InNamespace("default"), client.MatchingFields{"metadata.name": "db"}))
-			expect.Equal(t, "missing permissions after a plain list", len(rehearsal.authorizer.noted()), test.wantAfterOwnList)
+			expect.Equal(t, "missing permissions after a plain list", len(rehearsal.permissions.Missing()), test.wantAfterOwnList)
 		})
 	}
 }

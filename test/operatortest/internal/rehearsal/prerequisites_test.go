@@ -16,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // exportedCRD is what kubectl get crd -o yaml prints with --show-managed-fields.
@@ -60,7 +61,7 @@ func asPowerShellSaves(text string) string {
 
 // renderWithPrerequisites loads a temporary project whose make render prints rendered, and which
 // has the given files in test/prerequisites.
-func renderWithPrerequisites(t *testing.T, rendered string, files map[string]string) (*manifests, error) {
+func renderWithPrerequisites(t *testing.T, rendered string, files map[string]string) (*project.Project, error) {
 	dir := t.TempDir()
 	harness.Must(t, os.MkdirAll(filepath.Join(dir, "test", "prerequisites"), 0o700))
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "Makefile"), []byte("render:\n\t@cat rendered\n"), 0o600))
@@ -68,14 +69,20 @@ func renderWithPrerequisites(t *testing.T, rendered string, files map[string]str
 	for name, text := range files {
 		harness.Must(t, os.WriteFile(filepath.Join(dir, "test", "prerequisites", name), []byte(text), 0o600))
 	}
-	return render(t.Context(), dir)
+
+	p, err := project.Read(t.Context(), dir)
+	if err != nil {
+		return nil, err
+	}
+	p.Dir = exampleDir // which has the operator's source
+	return p, nil
 }
 
 // The objects in a project's test/prerequisites are installed before its operator starts. They may
 // be in any common format, and among files that hold no objects.
 func TestPrerequisitesAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
-	project := newPersistentProject(t)
+	example := newPersistentProject(t)
 	files := map[string]string{
 		"crd.yaml": exportedCRD,
 		"list.yaml": `apiVersion: v1
@@ -100,10 +107,10 @@ items:
 	}
 
 	for range 2 { // make run applies them again to the same cluster
-		m, err := renderWithPrerequisites(t, project.rendered, files)
+		p, err := renderWithPrerequisites(t, example.rendered, files)
 		harness.Must(t, err)
 
-		project.run(t, m, func(rehearsal *Rehearsal) {
+		example.run(t, p, func(rehearsal *Rehearsal) {
 			notes := &unstructured.UnstructuredList{}
 			notes.SetAPIVersion("example.com/v1")
 			notes.SetKind("NoteList")
@@ -143,9 +150,9 @@ func TestMistakeInAPrerequisiteNamesItsFile(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			files := map[string]string{"notes.yaml": replaceOnce(t, exportedCRD, tc.right, tc.wrong)}
 
-			m, err := renderWithPrerequisites(t, rendered, files)
+			p, err := renderWithPrerequisites(t, rendered, files)
 			if err == nil { // Some mistakes show only during the installation.
-				err = tryToStart(t, m, noDataDir)
+				err = tryToStart(t, p, noDataDir)
 			}
 
 			wantErrorWith(t, err, filepath.Join("test", "prerequisites", "notes.yaml"), tc.wantErr)

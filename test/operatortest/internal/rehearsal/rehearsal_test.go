@@ -7,17 +7,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // A mistake in the manifests that would break the operator in a real cluster also fails the
@@ -56,11 +54,11 @@ func TestMistakesInManifests(t *testing.T) {
 
 // firstFailure runs the example with one Website until something fails.
 func firstFailure(t *testing.T, text string) (err error) {
-	m, err := parse([]byte("---\n# an empty document\n---\n" + text))
+	p, err := project.Parse(exampleDir, []byte("---\n# an empty document\n---\n"+text))
 	if err != nil {
 		return err
 	}
-	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, Log: t.Output()}, m)
+	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, Log: t.Output()}, p)
 	if err != nil {
 		return err
 	}
@@ -89,34 +87,10 @@ func TestWaitsForEveryController(t *testing.T) {
 	defer server.Close()
 	_, port, err := net.SplitHostPort(server.Listener.Addr().String())
 	harness.Must(t, err)
-	rehearsal := &Rehearsal{manifests: &manifests{}, healthy: t.Context()}
+	rehearsal := notStarted(t, Options{})
 	rehearsal.ports.probes, rehearsal.ports.metrics = port, port
 
 	harness.Must(t, rehearsal.waitForOperator(t.Context()))
 
 	expect.Equal(t, "scrapes", scrapes.Load(), scrapesUntilStarted)
-}
-
-// References to variables are expanded as in a pod. A variable from a Secret is taken from the
-// local environment instead.
-func TestCommandLine(t *testing.T) {
-	t.Setenv("TOKEN", "mine")
-	namespaceField := &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}
-	container := corev1.Container{
-		Args: []string{"--at=$(HOST)", "$$(HOST)", "$(OTHER)"}, // defined, escaped, undefined
-		Env: []corev1.EnvVar{
-			{Name: "NS", ValueFrom: &corev1.EnvVarSource{FieldRef: namespaceField}},
-			{Name: "HOST", Value: "db.$(NS)"},
-			{Name: "TOKEN", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{}}},
-		},
-	}
-	rehearsal := &Rehearsal{
-		options:   Options{Log: io.Discard},
-		manifests: &manifests{namespace: "own", container: container},
-	}
-
-	args, env := rehearsal.commandLine()
-
-	expect.Equal(t, "arguments", args, []string{"--at=db.own", "$(HOST)", "$(OTHER)"})
-	expect.Equal(t, "environment", env, []string{"NS=own", "HOST=db.own", "TOKEN=mine"})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // make run keeps its cluster in a data directory. These tests install changed manifests over the
@@ -76,15 +77,15 @@ func newPersistentProject(t *testing.T) persistentProject {
 }
 
 // manifestsWith returns the example's manifests with further YAML documents.
-func (project persistentProject) manifestsWith(t *testing.T, documents ...string) *manifests {
-	return mustParse(t, project.rendered+"\n---\n"+strings.Join(documents, "\n---\n"))
+func (example persistentProject) manifestsWith(t *testing.T, documents ...string) *project.Project {
+	return mustParse(t, example.rendered+"\n---\n"+strings.Join(documents, "\n---\n"))
 }
 
 // run starts the cluster and the operator, calls whileRunning, and stops them.
-func (project persistentProject) run(t *testing.T, m *manifests, whileRunning func(*Rehearsal)) {
+func (example persistentProject) run(t *testing.T, p *project.Project, whileRunning func(*Rehearsal)) {
 	t.Helper()
-	options := Options{Dir: exampleDir, DataDir: project.dataDir, Log: t.Output(), WithoutLeaderElection: true}
-	rehearsal, err := start(t.Context(), options, m)
+	options := Options{Dir: exampleDir, DataDir: example.dataDir, Log: t.Output(), WithoutLeaderElection: true}
+	rehearsal, err := start(t.Context(), options, p)
 	harness.Must(t, err)
 	defer func() { harness.Must(t, rehearsal.Stop()) }()
 	whileRunning(rehearsal)
@@ -99,19 +100,19 @@ func decodeObject(t *testing.T, manifest string) *unstructured.Unstructured {
 // Webhooks and policies from the first run must not block the second installation. The operator is
 // not yet running to admit the Website, and a leftover webhook and policy reject the Note.
 func TestSecondRunOnTheSameData(t *testing.T) {
-	project := newPersistentProject(t)
-	firstManifests := project.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"),
+	example := newPersistentProject(t)
+	firstManifests := example.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"),
 		deadWebhookYAML("notes"), denyNotesYAML)
-	secondManifests := project.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"))
+	secondManifests := example.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"))
 	usersObjects := []client.Object{website("mine"), decodeObject(t, deadWebhookYAML("others"))}
 
-	project.run(t, firstManifests, func(rehearsal *Rehearsal) {
+	example.run(t, firstManifests, func(rehearsal *Rehearsal) {
 		for _, object := range usersObjects {
 			harness.Must(t, rehearsal.admin.Create(t.Context(), object))
 		}
 	})
 
-	project.run(t, secondManifests, func(rehearsal *Rehearsal) {
+	example.run(t, secondManifests, func(rehearsal *Rehearsal) {
 		for _, object := range usersObjects {
 			harness.Must(t, rehearsal.admin.Get(t.Context(), client.ObjectKeyFromObject(object), object))
 		}
@@ -136,16 +137,16 @@ func TestChangedCRDOnTheSameData(t *testing.T) {
 		{name: "invalid in any cluster", from: "type: object", to: "type: thing", wantErr: "thing"},
 		{name: "unknown field", from: "scope:", to: "colour: red\n  scope:", wantErr: "colour"},
 	}
-	project := newPersistentProject(t)
-	advice := "To start with an empty cluster, rename or delete the directory " + project.dataDir
+	example := newPersistentProject(t)
+	advice := "To start with an empty cluster, rename or delete the directory " + example.dataDir
 
-	project.run(t, project.manifestsWith(t, noteCRDYAML), func(rehearsal *Rehearsal) {
+	example.run(t, example.manifestsWith(t, noteCRDYAML), func(rehearsal *Rehearsal) {
 		note := decodeObject(t, noteYAML("mine"))
 		harness.Must(t, rehearsal.admin.Create(t.Context(), note))
 		harness.Must(t, rehearsal.StopOperator())
 
 		for _, change := range changes {
-			rehearsal.manifests = project.manifestsWith(t, strings.ReplaceAll(noteCRDYAML, change.from, change.to))
+			rehearsal.project = example.manifestsWith(t, strings.ReplaceAll(noteCRDYAML, change.from, change.to))
 
 			message := fmt.Sprint(rehearsal.install(t.Context()))
 
@@ -156,9 +157,9 @@ func TestChangedCRDOnTheSameData(t *testing.T) {
 		// If the project drops the CRD, the log only says how to delete it.
 		var log strings.Builder
 		rehearsal.options.Log = &log
-		rehearsal.manifests = project.manifestsWith(t)
+		rehearsal.project = example.manifestsWith(t)
 		harness.Must(t, rehearsal.install(t.Context()))
-		kubeconfig := filepath.Join(project.dataDir, "kubeconfig")
+		kubeconfig := filepath.Join(example.dataDir, "kubeconfig")
 		want := `kubectl delete crd notes.example.com --kubeconfig="` + kubeconfig + "\"\n"
 		if !strings.HasSuffix(log.String(), want) {
 			t.Errorf("the log is %q, want it to end with %q", &log, want)
@@ -178,8 +179,8 @@ func TestRemovedConversionOnTheSameData(t *testing.T) {
     strategy: Webhook
     webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:0"}}`
 
-	project := newPersistentProject(t)
-	project.run(t, project.manifestsWith(t, crdWithConversion), func(rehearsal *Rehearsal) {
+	example := newPersistentProject(t)
+	example.run(t, example.manifestsWith(t, crdWithConversion), func(rehearsal *Rehearsal) {
 		note := decodeObject(t, noteYAML("mine"))
 		harness.Must(t, rehearsal.admin.Create(t.Context(), note))
 		harness.Must(t, rehearsal.StopOperator())
@@ -187,10 +188,11 @@ func TestRemovedConversionOnTheSameData(t *testing.T) {
 		// Set caBundle as an operator does. Server-side apply cannot remove another manager's field.
 		crd := decodeObject(t, crdWithConversion)
 		patch := client.MergeFrom(crd.DeepCopy())
-		injectCA(crd.Object, base64.StdEncoding.EncodeToString(rehearsal.Config.CAData))
+		ca := base64.StdEncoding.EncodeToString(rehearsal.Config.CAData)
+		harness.Must(t, unstructured.SetNestedField(crd.Object, ca, "spec", "conversion", "webhook", "clientConfig", "caBundle"))
 		harness.Must(t, rehearsal.admin.Patch(t.Context(), crd, patch))
 
-		rehearsal.manifests = project.manifestsWith(t, noteCRDYAML)
+		rehearsal.project = example.manifestsWith(t, noteCRDYAML)
 		harness.Must(t, rehearsal.install(t.Context()))
 
 		harness.Must(t, rehearsal.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note))

@@ -24,11 +24,11 @@ func TestRequiredStatusFieldsAreNamedWithTheFix(t *testing.T) {
 	t.Parallel()
 	crd := crdWithStatus(t, `{type: object, default: {}, required: [readyPods, phase],
       properties: {readyPods: {type: integer}, phase: {type: string}}}`)
-	project := newPersistentProject(t)
+	example := newPersistentProject(t)
 
-	dataDirByCommand := map[string]string{"make test": noDataDir, "make run": project.dataDir}
+	dataDirByCommand := map[string]string{"make test": noDataDir, "make run": example.dataDir}
 	for command, dataDir := range dataDirByCommand {
-		err := tryToStart(t, project.manifestsWith(t, crd), dataDir)
+		err := tryToStart(t, example.manifestsWith(t, crd), dataDir)
 
 		const want = "write // +optional above status.phase and status.readyPods,"
 		expect.Contains(t, "error of "+command, fmt.Sprint(err), want)
@@ -39,9 +39,9 @@ func TestRequiredStatusFieldsAreNamedWithTheFix(t *testing.T) {
 func TestMissingObservedGenerationIsNamedWithTheFix(t *testing.T) {
 	t.Parallel()
 	crd := crdWithStatus(t, "{type: object, default: {observedGeneration: -1}}")
-	project := newPersistentProject(t)
+	example := newPersistentProject(t)
 
-	err := tryToStart(t, project.manifestsWith(t, crd), project.dataDir)
+	err := tryToStart(t, example.manifestsWith(t, crd), example.dataDir)
 
 	wantErrorWith(t, err, "ObservedGeneration int64")
 }

@@ -26,11 +26,11 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 	for {
 		if r.operator != nil {
 			// This process lacks a type and may be exiting because of that, so ignore its status.
-			_ = r.operator.stop()
-			if err := r.noteTypes(ctx); err != nil {
+			_ = r.operator.Stop(timeout)
+			if err := r.builder.AddTypes(ctx, r.output.TakeTypes()); err != nil {
 				return err
 			}
-			if err := r.build(ctx); err != nil {
+			if err := r.builder.Build(ctx); err != nil {
 				return err
 			}
 		}
@@ -41,12 +41,12 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 
 		// Stop waiting as soon as the log shows a missing type.
 		waitCtx, cancel := context.WithCancel(ctx)
-		unregister := context.AfterFunc(r.log.incomplete, cancel)
+		unregister := context.AfterFunc(r.output.Incomplete(), cancel)
 		err := r.waitForOperator(waitCtx)
 		unregister()
 		cancel()
 
-		if r.log.incomplete.Err() == nil {
+		if r.output.Incomplete().Err() == nil {
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func (r *Rehearsal) superviseOperator() {
 		for ctx.Err() == nil {
 			select {
 			case <-ctx.Done():
-			case <-r.log.incomplete.Done():
+			case <-r.output.Incomplete().Done():
 				r.restarts.mu.Lock()
 				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator, because a type is missing from its scheme. "+
 					"Its webhooks are unavailable until then, so retry any write that fails.")
@@ -100,9 +100,8 @@ func (r *Rehearsal) RestartOperator(ctx context.Context) error {
 		return err
 	}
 
-	// Rebuild if more API groups have been found missing since the last build.
-	if len(addedGroups(r.options.Dir)) > len(r.executable.added) {
-		err = r.build(ctx)
+	if r.builder.IsStale() {
+		err = r.builder.Build(ctx)
 		if err != nil {
 			return err
 		}
@@ -135,9 +134,9 @@ func (r *Rehearsal) StopOperator() error {
 
 	ctx, cancel := deadline.WithGrace(context.Background(), 2*timeout)
 	defer cancel()
-	err := r.operator.stop()
+	err := r.operator.Stop(timeout)
 	r.operator = nil
 
 	// Record any missing types that the supervisor did not get to.
-	return errors.Join(err, r.noteTypes(ctx))
+	return errors.Join(err, r.builder.AddTypes(ctx, r.output.TakeTypes()))
 }

@@ -11,23 +11,24 @@ import (
 
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // During a rollout, the API server may still call a pod that has received SIGTERM. The example's
 // manifests set --shutdown-delay, so that its webhooks keep answering for a while.
 func TestWebhooksAnswerAfterTheStopSignal(t *testing.T) {
 	t.Setenv("CONFIG", "config/cert-manager") // This also covers the stand-in for cert-manager.
-	rendered, err := render(t.Context(), exampleDir)
+	rendered, err := project.Read(t.Context(), exampleDir)
 	harness.Must(t, err)
 	// A rehearsal normally runs without the delay, so pass the manifests' value explicitly.
-	delayFlag := "--shutdown-delay=" + rendered.flag("shutdown-delay")
+	delayFlag := "--shutdown-delay=" + rendered.Flag("shutdown-delay")
 	options := Options{Dir: exampleDir, Args: []string{delayFlag}, Log: t.Output()}
 	rehearsal, err := start(t.Context(), options, rendered)
 	harness.Must(t, err)
 	wantWebhookToDefaultNewWebsite(t, rehearsal, "before")
 
 	stopped := make(chan error)
-	go func() { stopped <- rehearsal.operator.stop() }()
+	go func() { stopped <- rehearsal.operator.Stop(timeout) }()
 	time.Sleep(time.Second) // Without the delay, the webhook server would have stopped by now.
 
 	wantWebhookToDefaultNewWebsite(t, rehearsal, "after")

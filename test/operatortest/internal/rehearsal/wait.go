@@ -68,7 +68,7 @@ func (r *Rehearsal) poll(ctx context.Context, limit time.Duration, paused func()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-timeLeft.Done():
-			return errors.Join(&TimeoutError{limit, err}, r.panicked())
+			return errors.Join(&TimeoutError{limit, err}, r.log.FirstPanic())
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestLimitOfAWait(t *testing.T) {
 	}
 	for name, tc := range tests {
 		synctest.Test(t, func(t *testing.T) {
-			rehearsal := &Rehearsal{healthy: t.Context()}
+			rehearsal := notStarted(t, Options{})
 			rehearsal.restarts.mu.Lock()
 			time.AfterFunc(tc.rebuild, rehearsal.restarts.mu.Unlock)
 			began := time.Now()

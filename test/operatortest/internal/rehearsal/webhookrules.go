@@ -7,11 +7,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 
-	admissionv1 "k8s.io/api/admissionregistration/v1"
 	discoveryv2 "k8s.io/api/apidiscovery/v2"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
@@ -22,8 +19,7 @@ import (
 // WebhookWarnings returns a line for each of the project's webhooks that is never called, because
 // its rules seem to have a typo.
 func (r *Rehearsal) WebhookWarnings(ctx context.Context) string {
-	webhooks := r.manifests.ownWebhooks()
-	if len(webhooks) == 0 {
+	if !r.project.HasAdmissionWebhooks() {
 		return ""
 	}
 
@@ -31,42 +27,7 @@ func (r *Rehearsal) WebhookWarnings(ctx context.Context) string {
 	if err != nil {
 		return fmt.Sprintf("warning: the rules of the webhooks were not checked: %v\n", err)
 	}
-	served = append(served, r.manifests.customResources()...)
-
-	var lines strings.Builder
-	for _, webhook := range webhooks {
-		lines.WriteString(spelling.WebhookWarning(webhook.Name, webhook.Rules, served))
-	}
-	return lines.String()
-}
-
-// ownWebhooks returns the admission webhooks that are not prerequisites. Mutating ones have all the
-// fields of validating ones, so one type serves for both.
-func (m *manifests) ownWebhooks() (all []admissionv1.ValidatingWebhook) {
-	for _, object := range m.objects {
-		if object.GroupVersionKind().Group == admissionv1.GroupName && m.prerequisiteFiles[object] == "" {
-			all = append(all, as[admissionv1.ValidatingWebhookConfiguration](object).Webhooks...)
-		}
-	}
-	return all
-}
-
-// customResources returns each version of each CRD. Discovery omits a version that is not served,
-// but the API server still converts requests to it for a webhook.
-func (m *manifests) customResources() (all []spelling.Resource) {
-	for _, object := range m.objects {
-		if object.GetKind() != crdKind {
-			continue
-		}
-
-		spec := as[apiextensionsv1.CustomResourceDefinition](object).Spec
-		for _, version := range spec.Versions {
-			all = append(all, spelling.Resource{
-				Group: spec.Group, Version: version.Name, Plural: spec.Names.Plural, Kind: spec.Names.Kind,
-			})
-		}
-	}
-	return all
+	return r.project.WebhookWarnings(served)
 }
 
 // discoverResources returns what the API server serves. It avoids client-go's discovery package,

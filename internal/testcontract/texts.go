@@ -1,0 +1,34 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package testcontract
+
+// Messages in the operator's log.
+const (
+	ReconcilerError   = "Reconciler error"
+	ReconcilerPanic   = "Observed a panic in reconciler"
+	ReconcileLoop     = "An object is reconciled in a loop"
+	WebhookPanic      = "Observed a panic in an admission webhook"
+	TypeNotInScheme   = "A type is not in the scheme"
+	HealthCheckFailed = "healthz check failed"
+)
+
+// RecoveredSuffix ends the error of a [ReconcilerPanic] if the operator keeps running.
+const RecoveredSuffix = " [recovered]"
+
+// Keys in the operator's log.
+const (
+	StackKey   = "stack"          // the stack trace of a panic
+	KindKey    = "controllerKind" // the kind of the reconciled object
+	TypeKey    = "type"           // the name of the type in TypeNotInScheme
+	PackageKey = "package"        // the import path of that type
+	ObjectKey  = "object"         // the object in ReconcileLoop
+	ReasonKey  = "reason"         // why that loop goes on
+	RemedyKey  = "remedy"         // how to end it
+)
+
+// Package keep puts these on its children. They identify its requests in the audit log.
+const (
+	ChildrenLabel     = "wherry.dev/children" // on every child
+	AppliedAnnotation = "wherry.dev/applied"  // on a child with the rule Replace
+)

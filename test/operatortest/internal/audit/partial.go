@@ -1,0 +1,34 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package audit
+
+import (
+	"bytes"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// kindBehindMetadata returns the kind of the object that the operator has written, if the response
+// is a PartialObjectMetadata. The audit event then names the resource, such as secrets, but not the
+// kind.
+//
+// For other responses it usually returns nothing. They have their kind, so they need no lookup,
+// which can take a request to the API server.
+func (r *Recorder) kindBehindMetadata(event Event, mapper meta.RESTMapper) schema.GroupVersionKind {
+	if !bytes.Contains(event.ResponseObject, []byte(`"PartialObjectMetadata"`)) {
+		return schema.GroupVersionKind{}
+	}
+
+	object := event.ObjectRef
+	resource := schema.GroupVersionResource{Group: object.APIGroup, Version: object.APIVersion, Resource: object.Resource}
+	kind, err := mapper.KindFor(resource)
+	if err != nil {
+		// For example, the resource's CRD may have been deleted since the write.
+		_, _ = fmt.Fprintf(r.log, "CheckRestart and CheckSpecs will not see a write to %s %s: %v\n", object.Resource, object.Name, err)
+		return schema.GroupVersionKind{}
+	}
+	return kind
+}

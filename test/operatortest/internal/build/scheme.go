@@ -1,0 +1,113 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package build
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
+)
+
+// added records the API groups that each project's scheme lacks, keyed by project directory. All
+// tests share it, so only the first one pays for discovering a missing group.
+var added = struct {
+	sync.Mutex
+	groups map[string][]missing.Group
+}{groups: map[string][]missing.Group{}}
+
+// MissingGroups returns the API groups that the project's scheme has lacked in any test so far.
+func (b *Builder) MissingGroups() []missing.Group {
+	added.Lock()
+	defer added.Unlock()
+	return slices.Clone(added.groups[b.project.Dir])
+}
+
+// writeOverlay writes a file for go build -overlay and returns its path. The overlay gives package
+// main an init function that registers groups with its variable named scheme.
+func (b *Builder) writeOverlay(groups []missing.Group) (string, error) {
+	var imports, calls strings.Builder
+	for i, g := range groups {
+		fmt.Fprintf(&imports, "import addedGroup%d %q\n", i, g.Path)
+		fmt.Fprintf(&calls, "if err := addedGroup%d.%s(scheme); err != nil { panic(err) }\n", i, g.Function)
+	}
+
+	sourcePath, overlayPath := filepath.Join(b.tempDir, "groups.go"), filepath.Join(b.tempDir, "overlay.json")
+	overlayJSON, err := json.Marshal(struct{ Replace map[string]string }{
+		map[string]string{filepath.Join(b.mainPackage(), "added_groups.go"): sourcePath},
+	})
+
+	return overlayPath, errors.Join(
+		err,
+		os.WriteFile(overlayPath, overlayJSON, 0o600),
+		os.WriteFile(sourcePath, fmt.Appendf(nil, "package main\n%sfunc init() {\n%s}\n", &imports, &calls), 0o600),
+	)
+}
+
+// AddTypes takes the types that the operator has logged as missing from its scheme, and records
+// their packages for later builds to add. It returns an error if adding a package would not help.
+func (b *Builder) AddTypes(ctx context.Context, types []missing.Type) error {
+	var errs []error
+	for _, t := range types {
+		errs = append(errs, b.noteType(ctx, t))
+	}
+	return errors.Join(errs...)
+}
+
+func (b *Builder) noteType(ctx context.Context, t missing.Type) error {
+	unregisteredErr := fmt.Errorf("the type %s of %s is not in the scheme, although AddToScheme is called.\n%s\n"+
+		"Otherwise, register the type in its package's SchemeBuilder, and pass the scheme to each manager and client",
+		t.Name, t.Path, b.project.Layout.SchemeFieldAdvice())
+
+	samePackage := func(g missing.Group) bool { return g.Path == t.Path }
+	if slices.ContainsFunc(b.executable.added, samePackage) {
+		return unregisteredErr
+	}
+
+	function, err := b.schemeFunction(ctx, t)
+	if err != nil {
+		return err
+	}
+
+	dir := b.project.Dir
+	added.Lock()
+	defer added.Unlock()
+
+	if slices.ContainsFunc(added.groups[dir], samePackage) {
+		return nil
+	}
+
+	group, isNew := missing.Read(dir).WithLayout(b.project.Layout).Group(t.Path, function, added.groups[dir])
+	if !isNew {
+		return unregisteredErr // the main file already adds the package
+	}
+	added.groups[dir] = append(added.groups[dir], group)
+	return nil
+}
+
+// schemeFunction returns the name of the function that adds the types of t's package to a scheme.
+func (b *Builder) schemeFunction(ctx context.Context, t missing.Type) (string, error) {
+	if strings.HasPrefix(t.Path, "k8s.io/api/") {
+		return "AddToScheme", nil
+	}
+
+	// Try the conventional names. go doc fails if the package does not export the symbol.
+	for _, function := range []string{"AddToScheme", "Install", "SchemeBuilder.AddToScheme"} {
+		symbol, _, _ := strings.Cut(function, ".")
+		if _, err := process.Output(ctx, b.project.Dir, "go", "doc", "-c", t.Path, symbol); err == nil {
+			return function, nil
+		}
+	}
+
+	return "", fmt.Errorf("the type %s of %s is not in the scheme, and its package has no AddToScheme: "+
+		"register it in %s with scheme.AddKnownTypes", t.Name, t.Path, b.project.Layout.MainFile())
+}

@@ -1,0 +1,89 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package container
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
+)
+
+// Options say how the local process differs from the container.
+type Options struct {
+	Args []string // additional arguments
+	Env  []string // variables as NAME=value, which override the manifests
+
+	// WithoutLeaderElection omits --leader-elect from the container's arguments.
+	WithoutLeaderElection bool
+}
+
+// A Container is the operator's container, with the changes that the user has asked for.
+type Container struct {
+	project   *project.Project
+	options   Options
+	overrides variables // from options.Env
+}
+
+// New returns the container of p's operator. It fails if an entry of options.Env is malformed.
+func New(p *project.Project, options Options) (*Container, error) {
+	overrides, err := parseOverrides(options.Env)
+	if err != nil {
+		return nil, err
+	}
+	return &Container{project: p, options: options, overrides: overrides}, nil
+}
+
+// leaderElect matches the flag that turns leader election on, and none of those that tune it.
+var leaderElect = regexp.MustCompile(`^--?leader-elect(=|$)`)
+
+// CommandLine returns the arguments and environment variables of the operator's container, adapted
+// for a local process. certDir stands in for the volumes with certificates of a migrated operator.
+// log is told which sources of variables are ignored.
+func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []string) {
+	env, values := c.environment(log)
+
+	// In a migrated project, the command can have a subcommand or flags after the binary.
+	words := c.project.Pod.Container.Args
+	if command := c.project.Pod.Container.Command; c.project.Layout.IsMigrated() && len(command) > 1 {
+		words = slices.Concat(command[1:], words)
+	}
+
+	for _, arg := range words {
+		switch {
+		case strings.HasPrefix(arg, "--shutdown-delay="):
+			// Omit the delay, which only gives a Service time to stop routing to the pod.
+		case c.options.WithoutLeaderElection && leaderElect.MatchString(arg):
+			// Omit the flag.
+		default:
+			args = append(args, values.expand(arg))
+		}
+	}
+
+	// kubebuilder's manifests pass the directories in which the pod mounts its certificates.
+	if c.project.Layout.IsMigrated() {
+		for _, mount := range c.project.CertificateMounts() {
+			args = replaceDirectory(args, mount, certDir)
+			env = replaceDirectory(env, mount, certDir)
+		}
+	}
+	return append(args, c.options.Args...), env
+}
+
+// StrayArgumentHint explains a probe that got no response, or returns "". An operator from before
+// 0.17.0 ignores all flags after a word that is no flag, including the address of its probes.
+func (c *Container) StrayArgumentHint(probeErr error) string {
+	_, isUnreachable := errors.AsType[*url.Error](probeErr)
+	isFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") }
+	words := slices.DeleteFunc(slices.Concat(c.project.Pod.Container.Args, c.options.Args), isFlag)
+	if !isUnreachable || len(words) == 0 || c.project.Layout.IsMigrated() {
+		return ""
+	}
+	return fmt.Sprintf("\nIt may ignore all flags after one of the arguments %q. Write --name=value, in quotes if it has a comma", words)
+}

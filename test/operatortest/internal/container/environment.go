@@ -1,0 +1,98 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package container
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+// variables maps the names of environment variables to their values.
+type variables map[string]string
+
+// parseOverrides reads Options.Env. If a name occurs twice, the last value counts, as in os/exec.
+func parseOverrides(entries []string) (variables, error) {
+	overrides := variables{}
+	for i, entry := range entries {
+		name, value, found := strings.Cut(entry, "=")
+		if !found || name == "" || name != strings.TrimSpace(name) || strings.ContainsRune(entry, 0) {
+			// The entry is not shown, because it may be a credential.
+			return nil, fmt.Errorf("the entry Env[%d] of the Options is malformed: write it as NAME=value", i)
+		}
+		overrides[name] = value
+	}
+
+	// Not even a reference in an argument may lead the operator to another cluster.
+	delete(overrides, "KUBECONFIG")
+	return overrides, nil
+}
+
+// expand replaces references as the kubelet does: $(NAME) stands for a variable, and $$ for $.
+func (v variables) expand(text string) string {
+	replacements := []string{"$$", "$"}
+	for name, value := range v {
+		replacements = append(replacements, "$("+name+")", value)
+	}
+	return strings.NewReplacer(replacements...).Replace(text)
+}
+
+// environment returns the variables that the operator gets on top of those of this process, both
+// as NAME=value and by name. It tells log which sources in the manifests it ignores.
+func (c *Container) environment(log io.Writer) (entries []string, values variables) {
+	container := c.project.Pod.Container
+	if len(container.EnvFrom) > 0 {
+		_, _ = fmt.Fprintln(log, "Ignoring envFrom, and using the variables from your environment.")
+	}
+
+	values = variables{}
+	set := func(name, value string) {
+		entries = append(entries, name+"="+value)
+		values[name] = value
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.overrides)) {
+		set(name, c.overrides[name])
+	}
+
+	for _, v := range container.Env {
+		if _, overridden := c.overrides[v.Name]; overridden {
+			continue
+		}
+
+		value := values.expand(v.Value)
+		if v.ValueFrom != nil {
+			value = c.valueOf(v.ValueFrom)
+			if value == "" {
+				_, _ = fmt.Fprintf(log, "Ignoring the valueFrom of %s, and using the value from your environment.\n", v.Name)
+				value = os.Getenv(v.Name)
+			}
+		}
+		set(v.Name, value)
+	}
+	return entries, values
+}
+
+// ReplacedVariables returns a warning for each variable of this process that a value in the manifests
+// replaces with a different one. It never shows a value, which may be a credential.
+func (c *Container) ReplacedVariables() []string {
+	var warnings []string
+	_, values := c.environment(io.Discard)
+	for _, v := range c.project.Pod.Container.Env {
+		// Every project's manifest sets GOMEMLIMIT, and so do many CI pods, for their own sake.
+		// KUBECONFIG cannot be overridden.
+		_, overridden := c.overrides[v.Name]
+		if overridden || v.ValueFrom != nil || v.Name == "GOMEMLIMIT" || v.Name == "KUBECONFIG" {
+			continue
+		}
+
+		if own, isSet := os.LookupEnv(v.Name); isSet && own != values[v.Name] {
+			const format = "warning: the manifests set %s, so the operator does not get the value from your environment."
+			warnings = append(warnings, fmt.Sprintf(format, v.Name))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,209 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package install
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/statusdefault"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
+)
+
+// installManager is the field manager with which Install applies objects. Later runs use it to
+// recognize those objects.
+const installManager = "operatortest"
+
+// Options configure [New].
+type Options struct {
+	Client  client.Client // has all permissions
+	Log     io.Writer     // receives warnings
+	DataDir string        // where the cluster stores its data, or "" if it starts empty
+	CertDir string        // an existing directory, which receives the operator's certificate
+
+	// Wait polls check until it returns nil, and returns an error if that takes too long.
+	Wait func(ctx context.Context, check func(context.Context) error) error
+}
+
+// An Installer installs one project in one cluster. It is not safe for concurrent use.
+type Installer struct {
+	options Options
+	project *project.Project // a clone, whose objects the Installer adapts
+
+	hasIssued bool // see HasIssuedCertificate
+
+	// postponed holds the objects that cannot be applied until the operator's conversion webhook is
+	// running.
+	postponed []*unstructured.Unstructured
+}
+
+// New returns an Installer for p. It does not change p.
+func New(p *project.Project, options Options) *Installer {
+	return &Installer{options: options, project: p.Clone()}
+}
+
+// Install applies the manifests to the cluster. If the cluster has a data directory, it also deals
+// with the objects that an earlier run has left there.
+func (i *Installer) Install(ctx context.Context) error {
+	if err := i.simulateCertManager(); err != nil {
+		return err
+	}
+	i.addNamespaces()
+
+	apply := i.apply
+	if i.options.DataDir != "" {
+		reinstaller := &reinstall{installer: i}
+		if err := reinstaller.prepare(ctx); err != nil {
+			return err
+		}
+		apply = reinstaller.apply
+	}
+
+	byOrder := func(a, b *unstructured.Unstructured) int { return installOrder(a) - installOrder(b) }
+	for _, object := range slices.SortedStableFunc(slices.Values(i.project.Objects), byOrder) {
+		if err := apply(ctx, object); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// apply applies one object. For a CRD, it waits until the kind is served.
+func (i *Installer) apply(ctx context.Context, object *unstructured.Unstructured) error {
+	i.defaultNamespace(object)
+	i.adaptPrerequisite(object)
+
+	strict := client.WithFieldValidation(i.options.Client, metav1.FieldValidationStrict)
+	err := strict.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()),
+		client.FieldOwner(installManager), client.ForceOwnership)
+	if i.releaseAddresses(object, err) {
+		return i.apply(ctx, object) // try again without the rejected addresses
+	}
+
+	if meta.IsNoMatchError(err) {
+		err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
+	}
+	err = statusdefault.Explain(err)
+
+	if err == nil && object.GetKind() == project.CRDKind {
+		err = i.options.Wait(ctx, func(context.Context) error { return i.checkServed(object) })
+	}
+
+	if file := i.project.PrerequisiteFile(object); err != nil && file != "" {
+		return fmt.Errorf("%s: apply %s: %w", file, project.Describe(object), err)
+	}
+	if err != nil {
+		return fmt.Errorf("apply %s: %w", project.Describe(object), err)
+	}
+	return nil
+}
+
+// InstallPostponed applies the objects that had to wait for the operator's conversion webhook.
+func (i *Installer) InstallPostponed(ctx context.Context) error {
+	// Retry failed webhook calls, because the server may not have seen the operator's new CA yet.
+	isWebhookFailure := func(err error) bool {
+		return needsConversion(err) || strings.Contains(err.Error(), "failed calling webhook")
+	}
+
+	for _, object := range i.postponed {
+		if err := i.applyWithRetry(ctx, object, isWebhookFailure); err != nil {
+			return err
+		}
+	}
+	i.postponed = nil
+	return nil
+}
+
+// applyWithRetry calls apply until it succeeds, fails with an error that is not transient, or the
+// wait times out.
+func (i *Installer) applyWithRetry(ctx context.Context, object *unstructured.Unstructured, isTransient func(error) bool) error {
+	var applyErr error
+	waitErr := i.options.Wait(ctx, func(ctx context.Context) error {
+		applyErr = i.apply(ctx, object)
+		if applyErr != nil && isTransient(applyErr) {
+			return applyErr
+		}
+		return nil
+	})
+	return cmp.Or(waitErr, applyErr)
+}
+
+// addNamespaces adds a Namespace object for each namespace that the manifests use but do not
+// define, such as those that the operator is configured to watch.
+func (i *Installer) addNamespaces() {
+	known := map[string]bool{"": true} // an object without a namespace needs none
+	for _, object := range i.project.Objects {
+		if object.GetKind() == "Namespace" {
+			known[object.GetName()] = true
+		}
+	}
+
+	for _, object := range i.project.Objects {
+		if name := object.GetNamespace(); !known[name] {
+			known[name] = true
+			namespace := &unstructured.Unstructured{}
+			namespace.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Namespace"))
+			namespace.SetName(name)
+			i.project.Objects = append(i.project.Objects, namespace)
+		}
+	}
+}
+
+// installOrder returns the rank of object in the install. Lower ranks are applied first.
+func installOrder(object *unstructured.Unstructured) int {
+	switch gvk := object.GroupVersionKind(); {
+	case gvk.Kind == "Namespace":
+		return 0
+	case gvk.Group == rbacv1.GroupName, gvk == corev1.SchemeGroupVersion.WithKind("ServiceAccount"):
+		// Roles come early, so that they are in effect by the time the operator starts. So do
+		// ServiceAccounts, because a token Secret is deleted if its account does not exist.
+		return 1
+	case gvk.Kind == project.CRDKind:
+		return 2
+	case gvk.Group == admissionv1.GroupName:
+		// Webhooks come last, because the operator is not running yet to answer them.
+		return 4
+	}
+	return 3
+}
+
+// checkServed returns nil once discovery lists the kind of crd in each of its served versions.
+func (i *Installer) checkServed(crd *unstructured.Unstructured) error {
+	spec := project.As[apiextensionsv1.CustomResourceDefinition](crd).Spec
+	for _, version := range spec.Versions {
+		_, err := i.options.Client.RESTMapper().RESTMapping(schema.GroupKind{Group: spec.Group, Kind: spec.Names.Kind}, version.Name)
+		if err != nil && version.Served {
+			return err
+		}
+	}
+	return nil
+}
+
+// defaultNamespace puts a namespaced prerequisite that has no namespace into "default", as kubectl
+// does. It does the same for all objects of a migrated project, which may come from helm template.
+func (i *Installer) defaultNamespace(object *unstructured.Unstructured) {
+	isPrerequisite := i.project.PrerequisiteFile(object) != ""
+	if !isPrerequisite && !i.project.Layout.IsMigrated() || object.GetNamespace() != "" {
+		return
+	}
+
+	// If the kind is unknown, applying the object reports that.
+	if namespaced, _ := i.options.Client.IsObjectNamespaced(object); namespaced {
+		object.SetNamespace(metav1.NamespaceDefault)
+	}
+}

@@ -1,0 +1,79 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package metrics
+
+import "slices"
+
+// The metrics that Parse reads. Their names are those of controller-runtime.
+const (
+	reconciles      = "controller_runtime_reconcile_total"
+	reconcileErrors = "controller_runtime_reconcile_errors_total"
+	workers         = "controller_runtime_max_concurrent_reconciles"
+	activeWorkers   = "controller_runtime_active_workers"
+	queueDepth      = "workqueue_depth"
+)
+
+// A Scrape is the result of reading the metrics once.
+type Scrape struct {
+	Activity Activity
+	// NotStarted has the sorted names of the controllers that have no workers yet, because they are
+	// waiting for leadership or for their caches.
+	NotStarted []string
+}
+
+// Activity is what the operator's metrics say about its controllers. The counts begin at zero in
+// each new process.
+type Activity struct {
+	// Reconciles is the number of reconciles that have ended.
+	Reconciles int
+	// Successes is the number of those that have returned no error.
+	Successes int
+	// SuccessesOf has that number for each controller's name.
+	SuccessesOf map[string]int
+	// Busy says that a reconcile is running, or is waiting for a worker. One that is scheduled for
+	// later, by RequeueAfter or a backoff, does not count.
+	Busy bool
+	// BusyOf holds the names of the controllers for which that is so.
+	BusyOf map[string]bool
+}
+
+// Parse reads metrics in Prometheus' text format.
+func Parse(text []byte) (Scrape, error) {
+	all, err := parseSamples(text, reconciles, reconcileErrors, workers, activeWorkers, queueDepth)
+	if err != nil {
+		return Scrape{}, err
+	}
+
+	scrape := Scrape{Activity: activityIn(all)}
+	for controller, count := range all.byController(workers) {
+		if count == 0 {
+			scrape.NotStarted = append(scrape.NotStarted, controller)
+		}
+	}
+	slices.Sort(scrape.NotStarted)
+	return scrape, nil
+}
+
+func activityIn(all samples) Activity {
+	activity := Activity{SuccessesOf: map[string]int{}, BusyOf: map[string]bool{}}
+
+	// Use this metric instead of the label result="error", which a retry policy can replace.
+	failed := all.byController(reconcileErrors)
+	for controller, count := range all.byController(reconciles) {
+		successes := count - failed[controller]
+		activity.Reconciles += count
+		activity.Successes += successes
+		activity.SuccessesOf[controller] = successes
+	}
+
+	for _, gauge := range []string{activeWorkers, queueDepth} {
+		for controller, count := range all.byController(gauge) {
+			if count > 0 {
+				activity.Busy = true
+				activity.BusyOf[controller] = true
+			}
+		}
+	}
+	return activity
+}

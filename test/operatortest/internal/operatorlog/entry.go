@@ -1,0 +1,62 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"cmp"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/wherry-dev/wherry/internal/testcontract"
+)
+
+// An entry is one line of the log.
+type entry struct {
+	text   string
+	fields map[string]string // nil until field is called, because most lines are of no interest
+}
+
+// fieldPattern matches a key and its value. It covers "key":"value" in zap's JSON, "key": "value" in
+// zap's console format, and key="value" or key=value in those of slog and klog. The groups are the
+// key, a value in quotes, and a value without them.
+var fieldPattern = regexp.MustCompile(`(\w+)(?:"?[:=] ?("(?:[^"\\]|\\.)*")|(?:": ?|=)([^\s",{}<]+))`)
+
+func (e *entry) contains(text string) bool { return strings.Contains(e.text, text) }
+
+// field returns the value of a key, or "". If the key is repeated, the last value counts.
+func (e *entry) field(key string) string {
+	if e.fields == nil {
+		e.fields = parseFields(e.text)
+	}
+	return e.fields[key]
+}
+
+func parseFields(text string) map[string]string {
+	fields := map[string]string{}
+	for _, match := range fieldPattern.FindAllStringSubmatch(text, -1) {
+		value := cmp.Or(match[2], match[3])
+		if unquoted, err := strconv.Unquote(value); err == nil {
+			value = unquoted
+		}
+		fields[match[1]] = value
+	}
+	return fields
+}
+
+// errorText returns the logged error, which zap calls "error", and slog and klog call "err".
+func (e *entry) errorText() string { return cmp.Or(e.field("error"), e.field("err")) }
+
+// stack returns the logged stack trace from the function that has panicked, or "".
+func (e *entry) stack() string {
+	stack := e.field(testcontract.StackKey)
+
+	// Drop the frames down to and including the last call of panic, because they only handle the
+	// panic. A frame takes two lines.
+	if i := strings.LastIndex(stack, "\npanic("); i >= 0 {
+		lines := strings.SplitN(stack[i+1:], "\n", 3)
+		stack = lines[len(lines)-1]
+	}
+	return strings.TrimSpace(stack)
+}

@@ -1,0 +1,61 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/internal/testcontract"
+)
+
+// Failures describes the reconciles of one object that have returned an error.
+type Failures struct {
+	Count      int
+	Latest     string // the text of the latest error
+	Controller string // the name of the controller that has logged it
+}
+
+type reconciledObject struct {
+	kind string
+	name types.NamespacedName
+}
+
+// A ReconcileError is an error that a reconciler has returned.
+type ReconcileError struct {
+	Text string
+	At   time.Time // when the line was read
+}
+
+// LatestError returns the latest error of any reconciler, or nil.
+func (l *Log) LatestError() *ReconcileError { return l.latestError.Load() }
+
+// FailuresOf returns what the process has logged about one object. Count is zero if the log has no
+// error for it, or if the operator has replaced the log's usual keys.
+func (p *Process) FailuresOf(kind string, name types.NamespacedName) Failures {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failures[reconciledObject{kind: kind, name: name}]
+}
+
+// noteFailure records the error of a reconciler, if e has one.
+func (p *Process) noteFailure(e *entry) {
+	if !e.contains(testcontract.ReconcilerError) {
+		return
+	}
+
+	text := e.errorText()
+	if text != "" {
+		p.log.latestError.Store(&ReconcileError{Text: text, At: time.Now()})
+	}
+
+	object := reconciledObject{
+		kind: e.field(testcontract.KindKey),
+		name: types.NamespacedName{Namespace: e.field("namespace"), Name: e.field("name")},
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failures[object] = Failures{Count: p.failures[object].Count + 1, Latest: text, Controller: e.field("controller")}
+}

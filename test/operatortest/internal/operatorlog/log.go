@@ -1,0 +1,80 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"context"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
+)
+
+// Options configure [New].
+type Options struct {
+	Dir    string // the project's root directory
+	Layout missing.Layout
+	Out    io.Writer // receives the log, without repeated failures of a health check
+
+	// Fail is called with each mistake that must end the run.
+	Fail func(error)
+	// FailOnPanic makes a reconciler's panic such a mistake.
+	FailOnPanic bool
+}
+
+// A Log holds the findings that outlast a restart of the operator. It is safe for concurrent use.
+type Log struct {
+	options     Options
+	latestError atomic.Pointer[ReconcileError]
+
+	mu          sync.Mutex
+	firstPanic  error  // of a reconciler
+	latestPanic *Panic // of a reconciler or an admission webhook
+
+	// valueByPlace has the first panic at each place outside a reconciler. A webhook may panic at
+	// the same line for each of many requests, and one warning is enough.
+	valueByPlace map[string]string
+}
+
+// New returns an empty Log.
+func New(options Options) *Log {
+	return &Log{options: options, valueByPlace: map[string]string{}}
+}
+
+// A Process reads the output of one process of the operator. Only one goroutine may write to it,
+// but others may call its other methods meanwhile.
+type Process struct {
+	log           *Log
+	writer        io.Writer
+	checkedFields map[string]bool // the names that checkField has already looked up
+
+	incomplete     context.Context
+	markIncomplete context.CancelFunc
+
+	mu       sync.Mutex
+	types    []missing.Type // those that TakeTypes has not returned yet
+	failures map[reconciledObject]Failures
+	loops    []Loop
+}
+
+// NewProcess returns the writer for the output of a new process.
+func (l *Log) NewProcess() *Process {
+	p := &Process{log: l, checkedFields: map[string]bool{}, failures: map[reconciledObject]Failures{}}
+	p.writer = io.MultiWriter(&probeFilter{out: l.options.Out}, process.Lines(p.read))
+	p.incomplete, p.markIncomplete = context.WithCancel(context.Background())
+	return p
+}
+
+// Write reads a part of the output, and passes it on to Options.Out.
+func (p *Process) Write(output []byte) (int, error) { return p.writer.Write(output) }
+
+func (p *Process) read(line []byte) {
+	e := &entry{text: string(line)}
+	p.noteFailure(e)
+	p.noteLoop(e)
+	p.noteMistake(e)
+	p.notePanic(e)
+}

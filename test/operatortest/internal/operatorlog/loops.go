@@ -1,0 +1,37 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"slices"
+
+	"github.com/wherry-dev/wherry/internal/testcontract"
+)
+
+// A Loop is the library's report that an object is reconciled again and again.
+type Loop struct {
+	Object, Reason, Remedy string
+}
+
+// Loops returns the loops that the process has logged, oldest first.
+func (p *Process) Loops() []Loop {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.loops)
+}
+
+// noteLoop records the loop in e, if it has one.
+func (p *Process) noteLoop(e *entry) {
+	if !e.contains(testcontract.ReconcileLoop) {
+		return
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.loops = append(p.loops, Loop{
+		Object: e.field(testcontract.ObjectKey),
+		Reason: e.field(testcontract.ReasonKey),
+		Remedy: e.field(testcontract.RemedyKey),
+	})
+}

@@ -1,0 +1,141 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wherry-dev/wherry/internal/testcontract"
+)
+
+const (
+	// panicFrame is how the call of panic starts in a logged stack trace. The log has the whole
+	// trace in one quoted string, so the line break is a backslash and an n.
+	panicFrame = `\npanic(`
+
+	// unknownValue is shown if a log line has a stack trace, but no separate error. The server of
+	// net/http logs its panics in that way.
+	unknownValue = "panic"
+)
+
+// A Panic is a panic in a reconciler or an admission webhook, from which the operator has
+// recovered.
+type Panic struct {
+	Value   string // such as "panic: assignment to entry in nil map"
+	Place   string // the file and line, in the project's own code if possible
+	Message string // says what has panicked, and includes the stack trace
+
+	firstReconciler error // the first panic of any reconciler, or nil
+}
+
+// Error describes the panic, with its stack trace.
+func (p *Panic) Error() string {
+	return p.Message
+}
+
+// Unwrap returns the first panic of any reconciler, or nil if there was none.
+//
+// With FailOnPanic, Stop returns that first panic as the failure of the run. A test that has
+// already failed with p finds it there with errors.Is, and so does not print a second stack trace.
+func (p *Panic) Unwrap() error {
+	return p.firstReconciler
+}
+
+// LatestPanic returns the latest panic of a reconciler or an admission webhook, or nil. Each panic
+// has its own pointer, so a caller can compare two results to learn whether there is a new one.
+func (l *Log) LatestPanic() *Panic {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.latestPanic
+}
+
+// PanicWarnings returns a line for each place outside a reconciler where the operator has panicked.
+func (l *Log) PanicWarnings() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	var lines []string
+	for place, value := range l.valueByPlace {
+		line := fmt.Sprintf("%s: warning: the operator has recovered from %q. go test -v shows the stack trace.\n", place, value)
+		lines = append(lines, line)
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "")
+}
+
+// FirstPanic returns the first panic of a reconciler, or nil.
+func (l *Log) FirstPanic() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.firstPanic
+}
+
+// notePanic records the panic in e, if it has one.
+func (p *Process) notePanic(e *entry) {
+	switch {
+	case e.contains(testcontract.ReconcilerPanic) && e.contains(testcontract.RecoveredSuffix):
+		p.log.addReconcilerPanic(p.log.panicIn(e, "a reconciler"))
+	case !e.contains(panicFrame) || e.stack() == "":
+	// There is no trace, or it is part of some other text, such as an error from another program.
+	case e.contains(testcontract.WebhookPanic):
+		p.log.addWebhookPanic(p.log.panicIn(e, "a webhook"))
+	default:
+		p.log.addWarning(p.log.panicIn(e, "the operator"))
+	}
+}
+
+// panicIn describes the panic in e. Its message has the stack trace in Go's usual format.
+func (l *Log) panicIn(e *entry, culprit string) *Panic {
+	value := strings.TrimSuffix(e.errorText(), testcontract.RecoveredSuffix)
+	stack := e.stack()
+
+	message := fmt.Sprintf("%s has panicked:\n%s\n\n%s", culprit, value, stack)
+	if value == "" || stack == "" {
+		// The log format is unknown, so show the line as it is.
+		message = fmt.Sprintf("%s has panicked: %s", culprit, e.text)
+	}
+	return &Panic{Value: cmp.Or(value, unknownValue), Place: panicPlace(l.options.Dir, stack), Message: message}
+}
+
+// addReconcilerPanic records p, and fails the run if FailOnPanic is set.
+func (l *Log) addReconcilerPanic(p *Panic) {
+	l.mu.Lock()
+	if l.firstPanic == nil {
+		l.firstPanic = errors.New(p.Message)
+	}
+	l.mu.Unlock()
+
+	l.setLatest(p)
+	if l.options.FailOnPanic {
+		l.options.Fail(l.FirstPanic())
+	}
+}
+
+// addWebhookPanic records p as a warning. CheckSpecs also fails if one of its specs has caused p,
+// which it learns from LatestPanic.
+func (l *Log) addWebhookPanic(p *Panic) {
+	l.setLatest(p)
+	l.addWarning(p)
+}
+
+func (l *Log) setLatest(p *Panic) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.firstReconciler = l.firstPanic
+	l.latestPanic = p
+}
+
+// addWarning records a panic outside a reconciler, unless there has been one at the same place. It
+// is no failure, because the operator may still work: a predicate that panics lets its event through.
+func (l *Log) addWarning(p *Panic) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, known := l.valueByPlace[p.Place]; !known {
+		l.valueByPlace[p.Place] = p.Value
+	}
+}

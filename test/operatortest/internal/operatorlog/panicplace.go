@@ -1,0 +1,101 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// unknownPlace is shown in place of a file and line if the log has no stack trace that we can read.
+const unknownPlace = "see the operator's log"
+
+// panicPlace returns the file and line that the author of the project in dir should look at, such
+// as "internal/controller/website.go:42". stack is a stack trace that starts at the function that
+// has panicked.
+//
+// The place is the innermost call in the project's own code. If resource.MustParse panics, for
+// example, the mistake is in its caller. If the stack has no such call, the place is the function
+// that has panicked.
+func panicPlace(dir, stack string) string {
+	frames := parseStack(stack)
+	if len(frames) == 0 {
+		return unknownPlace
+	}
+
+	module := modulePath(dir)
+	for _, frame := range frames {
+		if frame.belongsTo(module) {
+			return relativeTo(dir, frame.place)
+		}
+	}
+	return relativeTo(dir, frames[0].place)
+}
+
+// A stackFrame is one call in a stack trace.
+type stackFrame struct {
+	function string // with its import path and its arguments
+	place    string // the file and line
+}
+
+// framePattern matches the two lines that Go prints for a call:
+//
+//	example.com/shop/internal/controller.(*Reconciler).Reconcile(0xc000123456)
+//		/home/me/shop/internal/controller/website.go:42 +0x1d
+//
+// The first group is the function, and the second is the file and line.
+var framePattern = regexp.MustCompile(`(?m)^(\S.*)\n\t(.+:\d+)`)
+
+// parseStack returns the calls of a stack trace, innermost first.
+func parseStack(stack string) []stackFrame {
+	var frames []stackFrame
+	for _, match := range framePattern.FindAllStringSubmatch(stack, -1) {
+		frames = append(frames, stackFrame{function: match[1], place: match[2]})
+	}
+	return frames
+}
+
+// belongsTo reports whether the function is part of the project with the given module path.
+//
+// It looks at the import path and not at the file, because the project's directory can also hold
+// other people's code, such as a vendor directory.
+func (f stackFrame) belongsTo(module string) bool {
+	// A stack trace has no import path for package main, but only the project has such a package.
+	if strings.HasPrefix(f.function, "main.") {
+		return true
+	}
+	return module != "" && strings.HasPrefix(f.function, module+"/")
+}
+
+// moduleDirective matches the line of a go.mod file that names the module. The group is the module
+// path, without the quotes that it may have.
+var moduleDirective = regexp.MustCompile(`(?m)^module\s+"?([^\s"]+)`)
+
+// modulePath returns the path of the module in dir. If it cannot read that, it returns "" and no
+// error, because a panic should still be reported, if only with a less useful place.
+func modulePath(dir string) string {
+	goMod, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+	if err != nil {
+		return ""
+	}
+
+	match := moduleDirective.FindSubmatch(goMod)
+	if match == nil {
+		return ""
+	}
+	return string(match[1])
+}
+
+// relativeTo removes dir from the start of place. A place outside dir is returned unchanged.
+func relativeTo(dir, place string) string {
+	absoluteDir, err := filepath.Abs(dir)
+	if err != nil {
+		return place
+	}
+
+	// A stack trace has forward slashes, even on Windows.
+	return strings.TrimPrefix(place, filepath.ToSlash(absoluteDir)+"/")
+}

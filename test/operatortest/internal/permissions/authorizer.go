@@ -1,0 +1,227 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package permissions
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net"
+	"net/http"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	authorizationv1 "k8s.io/api/authorization/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/audit"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+)
+
+// An authorizer is the authorization webhook that the API server consults when RBAC does not allow
+// a request. If the request is from the operator, the authorizer records the missing permission and
+// allows the request anyway, so that the operator carries on and reveals what else it needs. No
+// role in the cluster is changed.
+type authorizer struct {
+	user, namespace string // the user name and namespace of the operator's ServiceAccount
+	server          http.Server
+	serving         sync.WaitGroup
+
+	mu       sync.Mutex
+	refused  map[missing.Permission]bool // what the operator needed, and RBAC did not allow
+	mayGrant bool                        // lets the operator grant permissions that it lacks
+	bindings bindings
+
+	// needed counts the requests for each refused permission, less those that were optional.
+	needed map[missing.Permission]int
+}
+
+func newAuthorizer(namespace, account string) *authorizer {
+	return &authorizer{
+		user:      "system:serviceaccount:" + namespace + ":" + account,
+		namespace: namespace,
+		refused:   map[missing.Permission]bool{},
+		needed:    map[missing.Permission]int{},
+		bindings:  newBindings(),
+	}
+}
+
+// start serves the webhook on a loopback port, and writes a kubeconfig for it to file. It returns
+// the flags that make the API server use the webhook.
+func (a *authorizer) start(ctx context.Context, file string) ([]string, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+
+	a.server.Handler = a
+	a.server.ReadHeaderTimeout = timeout
+	a.serving.Go(func() { _ = a.server.Serve(listener) }) // returns when stop closes the server
+
+	flags := []string{
+		"--apiserver-flag=authorization-mode=RBAC,Webhook",
+		"--apiserver-flag=authorization-webhook-config-file=" + file,
+		"--apiserver-flag=authorization-webhook-version=v1",
+		"--apiserver-flag=authorization-webhook-cache-authorized-ttl=0",
+		"--apiserver-flag=authorization-webhook-cache-unauthorized-ttl=0",
+	}
+
+	const name = "authorizer"
+	config := clientcmdapi.Config{
+		Clusters:       map[string]*clientcmdapi.Cluster{name: {Server: "http://" + listener.Addr().String()}},
+		Contexts:       map[string]*clientcmdapi.Context{name: {Cluster: name}},
+		CurrentContext: name,
+	}
+	return flags, clientcmd.WriteToFile(config, file)
+}
+
+func (a *authorizer) stop() error {
+	defer a.serving.Wait()
+	return a.server.Close()
+}
+
+func (a *authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var review authorizationv1.SubjectAccessReview
+	if err := json.NewDecoder(r.Body).Decode(&review); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+
+	review.Status.Allowed = review.Spec.User == a.user && a.permits(review.Spec)
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(review) // if this fails, the API server asks again
+}
+
+// permits reports whether to allow an action of the operator that RBAC did not allow.
+func (a *authorizer) permits(spec authorizationv1.SubjectAccessReviewSpec) bool {
+	if url := spec.NonResourceAttributes; url != nil {
+		return a.note(missing.Permission{Verb: url.Verb, URL: url.Path})
+	}
+
+	// Not every review stands for a request that would fail in a real cluster. One without an API
+	// version, which arrives as "*", only asks what the operator may do. It comes from the operator
+	// itself, or from a check in the server that has another way to succeed. Likewise, the server
+	// tries the newer impersonation verbs, which contain a colon, before it falls back to the plain
+	// verb. None of these reviews is recorded as a missing permission.
+	attrs := spec.ResourceAttributes
+	if attrs == nil || attrs.Version == "*" || strings.Contains(attrs.Verb, ":") {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+
+		// Allow bind and escalate only after noteForbidden has recorded what the operator lacks.
+		if attrs != nil && attrs.Verb == "bind" {
+			a.bindings.noteQuestion(attrs)
+			if attrs.Resource == clusterRoles && !a.bindings.written[attrs.Name] {
+				return a.refused[a.asInMarkers(bindPermission(attrs.Name, attrs.Namespace))]
+			}
+		}
+		return attrs != nil && a.mayGrant && (attrs.Verb == "escalate" || attrs.Verb == "bind")
+	}
+
+	if isOptionalList(attrs) {
+		return false // as in a real cluster
+	}
+	return a.note(missing.Permission{
+		Verb:      attrs.Verb,
+		Group:     attrs.Group,
+		Resource:  path.Join(attrs.Resource, attrs.Subresource),
+		Namespace: attrs.Namespace,
+		Name:      attrs.Name,
+	})
+}
+
+// note records p as missing and returns true, unless the operator can do without p.
+func (a *authorizer) note(p missing.Permission) bool {
+	// Package webhook/certs watches the objects that it injects its CA into, but also works without
+	// that watch. The roles of older projects do not allow it.
+	if p.Verb == "watch" && p.GetsCA() {
+		return false
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.refused[a.asInMarkers(p)] = true
+	a.needed[a.asInMarkers(p)]++
+	return true
+}
+
+// asInMarkers returns p with its namespace as it would be written in an RBAC marker.
+func (a *authorizer) asInMarkers(p missing.Permission) missing.Permission {
+	switch {
+	case p.Resource == "namespaces":
+		// The server treats a request for a Namespace as being in that namespace, but the resource
+		// is cluster-scoped.
+		p.Namespace = ""
+	case p.Namespace == a.namespace:
+		p.Namespace = missing.OwnNamespace
+	}
+	return p
+}
+
+// noteWrite handles the audit event of a successful write by the operator.
+func (a *authorizer) noteWrite(e audit.Event) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.bindings.noteWrite(e)
+}
+
+// noted returns the missing permissions that have been recorded so far.
+func (a *authorizer) noted() []missing.Permission {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.DeleteFunc(slices.Collect(maps.Keys(a.refused)), a.isExcused)
+}
+
+// ruleField matches one field of an RBAC rule in an API server error, such as Verbs:["get" "list"].
+var ruleField = regexp.MustCompile(`(\w+):\[([^]]*)\]`)
+
+// noteForbidden handles the audit event of a request that failed with Forbidden. If the operator
+// tried to grant permissions that it does not hold, noteForbidden records what it lacks, and
+// arranges for its next attempt to be allowed.
+func (a *authorizer) noteForbidden(e audit.Event) {
+	if !strings.Contains(e.ResponseStatus.Message, "attempting to grant RBAC permissions not currently held") {
+		return // rejected by admission control, which the operator may well expect
+	}
+
+	// To bind a ClusterRole that someone else provides, the operator needs only the bind verb.
+	a.mu.Lock()
+	role := a.bindings.foreignClusterRole(e)
+	a.mu.Unlock()
+	if role != "" {
+		a.note(bindPermission(role, e.ObjectRef.Namespace))
+		return
+	}
+
+	// Otherwise it must hold the permissions itself. The message lists them, one rule per line.
+	for line := range strings.Lines(e.ResponseStatus.Message) {
+		fields := map[string][]string{}
+		for _, field := range ruleField.FindAllStringSubmatch(line, -1) {
+			for quoted := range strings.FieldsSeq(field[2]) {
+				if value, err := strconv.Unquote(quoted); err == nil {
+					fields[field[1]] = append(fields[field[1]], value)
+				}
+			}
+		}
+
+		for _, p := range missing.Expand(rbacv1.PolicyRule{
+			Verbs:           fields["Verbs"],
+			APIGroups:       fields["APIGroups"],
+			Resources:       fields["Resources"],
+			ResourceNames:   fields["ResourceNames"],
+			NonResourceURLs: fields["NonResourceURLs"],
+		}, e.ObjectRef.Namespace) {
+			a.note(p)
+		}
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.mayGrant = true
+}

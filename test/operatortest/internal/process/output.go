@@ -1,0 +1,33 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package process
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"time"
+)
+
+// OutputDelay limits the wait for the output of a command that has ended. The children of a killed
+// make keep its output open.
+const OutputDelay = 2 * time.Second
+
+// Output runs a command in dir and returns its standard output. If the command fails, the error
+// includes its standard error.
+func Output(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Dir = dir
+	cmd.Stderr = &stderr
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=") // do not inherit the flags of an outer make
+	cmd.WaitDelay = OutputDelay
+
+	text, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &stderr)
+	}
+	return text, nil
+}

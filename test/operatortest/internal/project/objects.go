@@ -1,0 +1,64 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"fmt"
+	"slices"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/yamlstream"
+)
+
+// CRDKind is the kind of a CRD.
+const CRDKind = "CustomResourceDefinition"
+
+// decode returns the objects of a YAML stream.
+func decode(text []byte) ([]*unstructured.Unstructured, error) {
+	objects, err := yamlstream.Decode[unstructured.Unstructured](text)
+	if err != nil {
+		return nil, fmt.Errorf("read the manifests: %w", err)
+	}
+	return objects, nil
+}
+
+// As converts object to a T, dropping the fields that T lacks. It ignores conversion errors,
+// because the API server explains an invalid field better when the object is applied.
+func As[T any](object *unstructured.Unstructured) (typed T) {
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &typed)
+	return typed
+}
+
+// Describe returns the kind and the name of object, for messages.
+func Describe(object *unstructured.Unstructured) string {
+	return object.GetKind() + " " + object.GetName()
+}
+
+// Has reports whether the manifests contain the given object. An object without a namespace also
+// matches "default", because it is installed there.
+func (p *Project) Has(kind, namespace, name string) bool {
+	return slices.ContainsFunc(p.Objects, func(o *unstructured.Unstructured) bool {
+		return o.GetKind() == kind && o.GetName() == name &&
+			(o.GetNamespace() == namespace || o.GetNamespace() == "" && namespace == metav1.NamespaceDefault)
+	})
+}
+
+// CRDSpec returns the spec of the CRD for kind in the manifests, or the zero value if there is
+// none.
+func (p *Project) CRDSpec(kind schema.GroupKind) apiextensionsv1.CustomResourceDefinitionSpec {
+	for _, object := range p.Objects {
+		if object.GetKind() != CRDKind {
+			continue
+		}
+		if spec := As[apiextensionsv1.CustomResourceDefinition](object).Spec; spec.Group == kind.Group && spec.Names.Kind == kind.Kind {
+			return spec
+		}
+	}
+	return apiextensionsv1.CustomResourceDefinitionSpec{}
+}

@@ -1,0 +1,113 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+)
+
+// A Project holds the objects to install, and what they say about how the operator runs. Several
+// goroutines read it, so change only a [Project.Clone].
+type Project struct {
+	// Dir is the project's root directory.
+	Dir string
+	// Layout says whether the project is migrated, and where its main package is.
+	Layout missing.Layout
+	// Objects holds the output of make render, followed by the objects in test/prerequisites.
+	Objects []*unstructured.Unstructured
+	// Pod is the operator's pod.
+	Pod Pod
+	// Services names the Services that select the pod, as NAMESPACE/NAME.
+	Services []string
+
+	certificateSecrets []string // the names of the Secrets that cert-manager would write
+	prerequisiteFiles  map[*unstructured.Unstructured]string
+}
+
+// PrerequisiteFile returns the file in test/prerequisites that object comes from. It returns "" for
+// an object that the project ships.
+func (p *Project) PrerequisiteFile(object *unstructured.Unstructured) string {
+	return p.prerequisiteFiles[object]
+}
+
+// Clone returns a copy of the project whose objects can be changed.
+func (p *Project) Clone() *Project {
+	clone := *p
+	clone.Objects = nil
+	clone.prerequisiteFiles = map[*unstructured.Unstructured]string{}
+	for _, object := range p.Objects {
+		copied := object.DeepCopy()
+		clone.Objects = append(clone.Objects, copied)
+		clone.prerequisiteFiles[copied] = p.prerequisiteFiles[object]
+	}
+	return &clone
+}
+
+// Parse returns the project in dir, given the output of its make render. The project must have the
+// layout that wherry new writes.
+func Parse(dir string, text []byte) (*Project, error) {
+	prerequisites, err := readPrerequisites(dir)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := decode(text)
+	if err != nil {
+		return nil, err
+	}
+
+	p, err := newProject(dir, objects, managerContainer, prerequisites)
+	if err != nil {
+		return nil, err
+	}
+	return p, p.checkDaemonSetFlags()
+}
+
+// newProject finds the operator in objects by the name of its container, and adds the
+// prerequisites.
+func newProject(dir string, objects []*unstructured.Unstructured, container string, prerequisites []prerequisite) (*Project, error) {
+	p := &Project{
+		Dir:                dir,
+		Objects:            objects,
+		certificateSecrets: certificateSecrets(objects),
+		prerequisiteFiles:  map[*unstructured.Unstructured]string{},
+	}
+
+	// Find the operator before adding the prerequisites, which may include the Deployment of
+	// another operator.
+	if err := p.findOperator(container); err != nil {
+		return nil, err
+	}
+	for _, extra := range prerequisites {
+		p.Objects = append(p.Objects, extra.object)
+		p.prerequisiteFiles[extra.object] = extra.file
+	}
+
+	return p, p.findServices()
+}
+
+// Summary returns the facts about the manifests that package missing needs for its RBAC advice.
+func (p *Project) Summary() (info missing.Install) {
+	info.Layout = p.Layout
+	for _, object := range p.Objects {
+		info.HasClusterRole = info.HasClusterRole ||
+			object.GetKind() == "ClusterRole" && p.PrerequisiteFile(object) == ""
+		if len(ServiceHooks(object)) > 0 {
+			info.Trusting = append(info.Trusting, object.GetName())
+		}
+		if object.GetKind() == "ClusterRoleBinding" {
+			role, _, _ := unstructured.NestedString(object.Object, "roleRef", "name")
+			info.BindsCARole = info.BindsCARole || strings.HasSuffix(role, missing.CARole)
+		}
+	}
+
+	// The operator generates its own certificate only if it is not given the path of one.
+	if p.Flag("webhook-cert-path") == "" {
+		info.CertificateSecret = p.Flag("webhook-cert-secret")
+	}
+	return info
+}

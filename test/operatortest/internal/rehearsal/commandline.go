@@ -1,0 +1,73 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/wherry-dev/wherry/internal/testbuild"
+)
+
+// localCommandLine returns all arguments of the operator's process, and the variables that it gets
+// on top of those of this process.
+func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err error) {
+	if r.project.Layout.IsMigrated() {
+		return r.migratedCommandLine(kubeconfig)
+	}
+
+	args, env = r.container.CommandLine(r.tempDir, r.options.Log)
+	if r.installer.HasIssuedCertificate() {
+		args = append(args, "--webhook-cert-path="+r.tempDir)
+	}
+
+	// The addresses come last, so that they override any in the container's arguments.
+	return slices.Concat(args, []string{
+		"--webhook-host=127.0.0.1",
+		"--webhook-port=" + r.ports.webhooks,
+		"--health-probe-bind-address=127.0.0.1:" + r.ports.probes,
+		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics,
+		"--metrics-secure=false",
+	}), env, nil
+}
+
+// migratedCommandLine returns the arguments and the additional variables of a migrated operator.
+// kubeconfig is the file for the test's cluster.
+func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, err error) {
+	args, containerEnv := r.container.CommandLine(r.tempDir, r.options.Log)
+
+	webhookPort, portErr := strconv.Atoi(r.ports.webhooks)
+	settings := testbuild.Settings{
+		Server:      r.Config.Host,
+		Namespace:   r.project.Pod.Namespace,
+		CertDir:     r.tempDir,
+		ProbePort:   r.ports.probes,
+		MetricsPort: r.ports.metrics,
+		WebhookPort: webhookPort,
+	}
+	hidingEnv, homeErr := r.hideOtherClusters(kubeconfig)
+
+	env = slices.Concat(hidingEnv, containerEnv, settings.Environment())
+	return args, env, errors.Join(portErr, homeErr)
+}
+
+// hideOtherClusters returns variables that hide the user's home directory, and the cluster in whose
+// pod the test may run. The new home directory has the kubeconfig in its usual place. This protects
+// the clients that an operator creates beside its manager, which package testbuild cannot reach.
+func (r *Rehearsal) hideOtherClusters(kubeconfig string) ([]string, error) {
+	home := filepath.Join(r.tempDir, "home")
+	if err := os.MkdirAll(filepath.Join(home, ".kube"), 0o700); err != nil {
+		return nil, err
+	}
+	text, err := os.ReadFile(kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+
+	env := []string{"HOME=" + home, "USERPROFILE=" + home, "KUBERNETES_SERVICE_HOST=", "KUBERNETES_SERVICE_PORT="}
+	return env, os.WriteFile(filepath.Join(home, ".kube", "config"), text, 0o600)
+}

@@ -1,0 +1,84 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/test/internal/events"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
+)
+
+// Missing returns the permissions and scheme registrations that the operator has lacked so far.
+func (r *Rehearsal) Missing() missing.List {
+	groups := missing.Groups(r.builder.MissingGroups())
+	return groups.With(r.adviceFor(r.permissions.Missing())).For(r.Layout())
+}
+
+// ExcuseNames calls [permissions.Checker.ExcuseNames].
+func (r *Rehearsal) ExcuseNames(marker string) { r.permissions.ExcuseNames(marker) }
+
+// CheckOwners brings the result of OwnerWarning up to date. Stop also calls it.
+func (r *Rehearsal) CheckOwners(ctx context.Context) { r.permissions.CheckOwners(ctx, r.admin) }
+
+// OwnerHeading is the line to print above the list from OwnerWarning.
+const OwnerHeading = `Warning: on OpenShift, the operator could not create its children ("cannot set blockOwnerDeletion").`
+
+// OwnerWarning returns the missing permissions that CheckOwners has found so far. The operator
+// needs them only on clusters such as OpenShift.
+func (r *Rehearsal) OwnerWarning() missing.List { return r.adviceFor(r.permissions.MissingForOwners()) }
+
+func (r *Rehearsal) adviceFor(lacked []missing.Permission) missing.List {
+	if len(lacked) == 0 {
+		return missing.List{} // without reading the project's source
+	}
+	return missing.Read(r.project.Dir).Permissions(lacked, r.project.Summary())
+}
+
+// PathWarnings calls [project.Project.PathWarnings].
+func (r *Rehearsal) PathWarnings() string { return r.project.PathWarnings() }
+
+// MalformedWrites calls [audit.Recorder.MalformedWrites].
+func (r *Rehearsal) MalformedWrites() map[written.Rejection]time.Time {
+	return r.recorder.MalformedWrites()
+}
+
+// LatestPanic calls [operatorlog.Log.LatestPanic].
+func (r *Rehearsal) LatestPanic() *operatorlog.Panic { return r.log.LatestPanic() }
+
+// PanicWarnings calls [operatorlog.Log.PanicWarnings].
+func (r *Rehearsal) PanicWarnings() string { return r.log.PanicWarnings() }
+
+// FailuresOf calls [operatorlog.Process.FailuresOf] for the current process.
+func (r *Rehearsal) FailuresOf(kind string, name types.NamespacedName) operatorlog.Failures {
+	// The supervisor replaces r.output when it restarts the operator.
+	r.restarts.mu.RLock()
+	defer r.restarts.mu.RUnlock()
+	return r.output.FailuresOf(kind, name)
+}
+
+// LikelyCauses describes what may have made a test fail: the latest error of a reconciler, and the
+// cluster's latest Warning events. It returns "" if there are none. Call it before Stop.
+func (r *Rehearsal) LikelyCauses() string {
+	text := events.Warnings(r.Config, time.Time{}, r.project.IsOperatorPod)
+	if last := r.log.LatestError(); last != nil {
+		// The age helps to tell a lasting error from one that a retry has overcome.
+		text = fmt.Sprintf("The latest reconcile error, %v ago: %s\n%s", time.Since(last.At).Round(time.Second), last.Text, text)
+	}
+	return strings.TrimSpace(text)
+}
+
+// Loops calls [operatorlog.Process.Loops] for the current process.
+func (r *Rehearsal) Loops() []operatorlog.Loop {
+	r.restarts.mu.RLock()
+	defer r.restarts.mu.RUnlock()
+	return r.output.Loops()
+}

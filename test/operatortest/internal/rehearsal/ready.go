@@ -1,0 +1,99 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
+)
+
+// waitForOperator waits until the operator is ready and all of its controllers have started. It
+// then checks the webhooks, and applies the objects that had to wait for them.
+func (r *Rehearsal) waitForOperator(ctx context.Context) error {
+	err := r.Wait(ctx, func(ctx context.Context) error {
+		if _, err := get(ctx, r.ports.probes, "/readyz"); err != nil {
+			return fmt.Errorf("the operator is not ready: %w%s", err, r.container.StrayArgumentHint(err))
+		}
+
+		scrape, err := r.scrape(ctx)
+		if len(scrape.NotStarted) > 0 {
+			return fmt.Errorf("the controller %q has not started: check that the CRD of each kind that it watches is in "+
+				"config/crd/kustomization.yaml or test/prerequisites", scrape.NotStarted[0])
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := r.checkCABundles(ctx); err != nil {
+		return err
+	}
+	return r.installer.InstallPostponed(ctx)
+}
+
+// checkCABundles returns an error if a webhook that calls the operator has no caBundle.
+func (r *Rehearsal) checkCABundles(ctx context.Context) error {
+	for _, object := range r.project.Objects {
+		if len(project.ServiceHooks(object)) == 0 {
+			continue
+		}
+
+		// The operator injects its CA before it serves webhooks, so wait for the webhook server.
+		// The readiness probe may not cover that server.
+		if err := r.Wait(ctx, r.servesWebhooks); err != nil {
+			return err
+		}
+
+		object = object.DeepCopy()
+		if err := r.admin.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
+			return err
+		}
+		for _, hook := range project.ServiceHooks(object) {
+			if len(hook.CABundle) == 0 {
+				return fmt.Errorf("the operator is ready, but %s has no caBundle: "+
+					"add it and its Service %s to the certs.Options in cmd/main.go", project.Describe(object), hook.Service.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// servesWebhooks returns nil if the operator's webhook server completes a TLS handshake.
+func (r *Rehearsal) servesWebhooks(ctx context.Context) error {
+	// No data is sent, and the API server verifies the certificate when it calls a webhook.
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
+	connection, err := dialer.DialContext(ctx, "tcp", "127.0.0.1:"+r.ports.webhooks)
+	if err != nil {
+		return fmt.Errorf("the manifests have webhooks, but the operator's webhook server is not reachable: %w", err)
+	}
+	return connection.Close()
+}
+
+// get fetches path from a loopback port over HTTP. Any status other than 200 is an error.
+func get(ctx context.Context, port, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:"+port+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Close = true
+
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s returned %s: %s", path, response.Status, body)
+	}
+	return body, err
+}
