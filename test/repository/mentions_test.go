@@ -14,6 +14,9 @@ var (
 	// mention matches the path of a page of the manual, alone or at the end of a URL, with its
 	// anchor.
 	mention = regexp.MustCompile(`((?:docs|compat|test/apiserver)/[A-Za-z0-9_-]+\.md)(#[a-z0-9_-]+)?`)
+	// mentionByTitle captures the heading and the page in a text such as
+	// `see "In a cluster" in Wherry's docs/debugging.md`.
+	mentionByTitle = regexp.MustCompile(`"([A-Z][^"\n]+)" in (?:Wherry's )?` + "`?" + `((?:docs|compat)/[A-Za-z0-9_-]+\.md)`)
 	// releaseHeading captures the commit in a changelog heading such as "## 0.9.0 (7b5d2b0)".
 	releaseHeading = regexp.MustCompile(`(?m)^## \S+ \(([0-9a-f]+)\)$`)
 	// userFacingExts are the extensions of the files with messages, Go documentation, templates,
@@ -29,6 +32,13 @@ func checkMentions(t *testing.T, where, text string) int {
 	for _, match := range mentions {
 		page, anchor := match[1], strings.TrimPrefix(match[2], "#")
 		if err := checkLink(page, anchor); err != nil {
+			t.Errorf("%s sends users to %s: %v", where, match[0], err)
+		}
+	}
+
+	for _, match := range mentionByTitle.FindAllStringSubmatch(text, -1) {
+		title, page := match[1], match[2]
+		if err := checkLink(page, anchorOf(title)); err != nil {
 			t.Errorf("%s sends users to %s: %v", where, match[0], err)
 		}
 	}

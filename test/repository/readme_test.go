@@ -113,6 +113,11 @@ var (
 	notInAnchor = regexp.MustCompile(`[^a-z0-9_ -]`)
 )
 
+// anchorOf returns the anchor that GitHub gives a heading.
+func anchorOf(title string) string {
+	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+}
+
 // checkLink returns an error if the file, or the heading with this anchor in it, does not exist.
 func checkLink(file, anchor string) error {
 	if anchor == "" {
@@ -124,7 +129,7 @@ func checkLink(file, anchor string) error {
 		return err
 	}
 	for _, m := range heading.FindAllStringSubmatch(string(text), -1) {
-		if strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor {
+		if anchorOf(m[1]) == anchor {
 			return nil
 		}
 	}
