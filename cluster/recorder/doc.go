@@ -15,6 +15,9 @@
 //   - Up to 1,000 core/v1 events wait to be sent. After 25 events of one type about an object,
 //     further such events are limited to one every five minutes.
 //   - Up to 10,000 events of events.k8s.io wait to be sent, without a rate limit and in any order.
+//   - Events of events.k8s.io that differ only in their notes count as repeats, unlike those of
+//     core/v1. Only the first note is kept. Another reason, action or related object makes a new
+//     event, and so does a change of the object.
 //   - The count of a repeated event of events.k8s.io is sent when it reaches 2, then every 30
 //     minutes, and when the repeats end.
 package recorder

@@ -198,23 +198,36 @@ func TestGuideLogging(t *testing.T) {
 	})
 }
 
+// Events that differ only in their message count as repeats. The guide's example must report each
+// full volume all the same.
 func TestGuideEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, obj := servertest.New(), deployment("web")
+		fullVolumes := []*corev1.PersistentVolumeClaim{
+			{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"}},
+			{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "logs"}},
+		}
+
 		mgr := operate(t, server, silent, func(mgr ctrl.Manager) error {
 			events := mgr.GetEventRecorder("backup-controller")
-			events.Eventf(obj, nil, corev1.EventTypeWarning, "VolumeFull", "Backup",
-				"volume %s is full", "data")
+			for _, pvc := range fullVolumes {
+				events.Eventf(obj, pvc, corev1.EventTypeWarning, "VolumeFull", "Backup",
+					"volume %s is full", pvc.Name)
+			}
 			return nil
 		})
+
 		var all eventsv1.EventList
-		if err := mgr.GetAPIReader().List(t.Context(), &all); err != nil || len(all.Items) != 1 {
-			t.Fatalf("got %d events and the error %v, want one event", len(all.Items), err)
+		if err := mgr.GetAPIReader().List(t.Context(), &all); err != nil || len(all.Items) != 2 {
+			t.Fatalf("got %d events and the error %v, want two events", len(all.Items), err)
 		}
-		e := all.Items[0]
-		got := []string{e.ReportingController, e.Regarding.Name, e.Type, e.Reason, e.Action, e.Note}
-		if want := []string{"backup-controller", "web", "Warning", "VolumeFull", "Backup", "volume data is full"}; !slices.Equal(got, want) {
-			t.Errorf("the event is %q, want %q", got, want)
+		slices.SortFunc(all.Items, func(a, b eventsv1.Event) int { return strings.Compare(a.Note, b.Note) })
+		for i, note := range []string{"volume data is full", "volume logs is full"} {
+			e := all.Items[i]
+			got := []string{e.ReportingController, e.Regarding.Name, e.Type, e.Reason, e.Action, e.Note}
+			if want := []string{"backup-controller", "web", "Warning", "VolumeFull", "Backup", note}; !slices.Equal(got, want) {
+				t.Errorf("event %d is %q, want %q", i, got, want)
+			}
 		}
 	})
 }

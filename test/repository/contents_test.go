@@ -13,7 +13,6 @@ import (
 )
 
 // Every page must be reachable: the README links to the table of contents, which lists each page.
-// It leaves the pages of the patterns to the table in docs/patterns.md.
 func TestContentsListEachPageOnce(t *testing.T) {
 	const contents = "docs/README.md"
 	if !strings.Contains(readText(t, "README.md"), "]("+contents+")") {
@@ -23,9 +22,8 @@ func TestContentsListEachPageOnce(t *testing.T) {
 	// Count the links in the section "Pages", which ends at the next heading.
 	_, table, _ := strings.Cut(readText(t, contents), "\n## Pages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
-	patterns, _, _ := strings.Cut(readText(t, "docs/patterns.md"), "\n## ")
 	linkCount := map[string]int{}
-	for _, match := range link.FindAllStringSubmatch(table+patterns, -1) {
+	for _, match := range link.FindAllStringSubmatch(table, -1) {
 		linkCount[path.Join("docs", match[1])]++
 	}
 
@@ -35,9 +33,34 @@ func TestContentsListEachPageOnce(t *testing.T) {
 			continue
 		}
 		if linkCount[page] != 1 {
-			t.Errorf("%s and docs/patterns.md have %d entries for %s, want one", contents, linkCount[page], page)
+			t.Errorf("%s has %d entries for %s, want one", contents, linkCount[page], page)
 		}
 	}
+}
+
+var (
+	contentsLine   = regexp.MustCompile(`(?m)^Contents: .+$`)
+	sectionHeading = regexp.MustCompile(`(?m)^## (.+)$`)
+)
+
+// A long page has a line of contents, which must not miss a section that is added later.
+func TestLinesOfContentsLinkEachSection(t *testing.T) {
+	seen := 0
+	for page, text := range readAll(t, ".md") {
+		contents := contentsLine.FindString(text)
+		if contents == "" {
+			continue
+		}
+
+		seen++
+		for _, match := range sectionHeading.FindAllStringSubmatch(text, -1) {
+			title := match[1]
+			if target := "(#" + anchorOf(title) + ")"; !strings.Contains(contents, target) {
+				t.Errorf("%s: the line of contents lacks [%s]%s", page, title, target)
+			}
+		}
+	}
+	checkFoundAtLeast(t, "lines of contents", seen, 5)
 }
 
 // importRow matches a row of docs/imports.md: Wherry's package, and controller-runtime's if it has
