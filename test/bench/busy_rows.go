@@ -17,8 +17,8 @@ var busyCases = []struct {
 }{
 	{flag: "shared pods", title: "List of 5,000 pods without a copy"},
 	{flag: "shared nodes", title: "List of 500 Nodes without a copy"},
-	{flag: "large", title: "Get of a ConfigMap of 200 kB"},
-	{flag: "app", title: "Get of a packed custom resource", packAllKinds: true},
+	{flag: "large", title: "repeated Get of a ConfigMap of 200 kB"},
+	{flag: "app", title: "repeated Get of a packed custom resource", packAllKinds: true},
 	{flag: "nodes", title: "List of 500 Nodes"},
 	{flag: "in", title: "List of 20 in 5,000 pods by a label with in"},
 	{flag: "owns", title: "pod event, with Owns"},
@@ -26,8 +26,8 @@ var busyCases = []struct {
 	{flag: "start", title: "start with predicate, map function and index, per pod"},
 }
 
-// measureBusy measures repeated reads and bursts of events. In these cases, it costs most that
-// Wherry packs cached objects, which means that it stores them as encoded bytes.
+// measureBusy measures repeated reads and bursts of events. They show what it costs a busy
+// operator that Wherry packs cached objects, which means that it stores them as encoded bytes.
 func measureBusy(b *bench) (results []result, err error) {
 	c, err := b.cluster(b.resources)
 	if err != nil {

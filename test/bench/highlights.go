@@ -69,32 +69,25 @@ func summary(highlighted []result) string {
 
 // headline returns the figure that the README's table and chart show first. For requests, it is
 // both counts, because a ratio to a handful of requests says little. Otherwise it is the ratio,
-// with one decimal for CPU time, which varies widely between runs.
+// rounded as in docs/figures.md.
 func headline(r result) string {
-	switch r.Unit {
-	case probe.Requests:
+	if r.Unit == probe.Requests {
 		return short(r.Ours) + "/" + short(r.Theirs)
-	case probe.CPU:
-		return fmt.Sprintf("%.1f", r.Ratio)
-	default:
-		return fmt.Sprintf("%.2f", r.Ratio)
 	}
+	return fmt.Sprintf("%.2f", r.Ratio)
 }
 
 // summaryCell returns a cell of the README's table: the headline, and the figures behind it.
 func summaryCell(r result) string {
-	switch r.Unit {
-	case probe.Requests:
+	if r.Unit == probe.Requests {
 		return headline(r)
-	case probe.CPU:
-		cell := fmt.Sprintf("**%s** (%.1f/%.1f s)", headline(r), r.Ours, r.Theirs)
-		if r.Pairs.Count > 0 {
-			cell += fmt.Sprintf(", range %.1f–%.1f", r.Pairs.Lowest, r.Pairs.Highest)
-		}
-		return cell
-	default:
-		return fmt.Sprintf("**%s** (%s/%s)", headline(r), short(r.Ours), withUnit(r.Theirs, r.Unit))
 	}
+
+	cell := fmt.Sprintf("**%s** (%s/%s)", headline(r), short(r.Ours), withUnit(r.Theirs, r.Unit))
+	if r.Pairs.Count > 0 {
+		cell += fmt.Sprintf(", range %.2f–%.2f", r.Pairs.Lowest, r.Pairs.Highest)
+	}
+	return cell
 }
 
 // costPerResource returns a paragraph about a new project's extra CPU time, if that was measured.

@@ -11,7 +11,7 @@ import (
 )
 
 // The README's table and its chart lead with the same figure: a ratio with two decimals for
-// sizes, a ratio with one decimal for CPU time, and both counts for requests.
+// sizes and CPU time, and both counts for requests.
 func TestTableAndChartShowEachUnitAlike(t *testing.T) {
 	spread := pairs{Count: 5, Lowest: 0.89, Highest: 1.74}
 
@@ -27,13 +27,13 @@ func TestTableAndChartShowEachUnitAlike(t *testing.T) {
 		},
 		"CPU time": {
 			result:       result{Unit: probe.CPU, Ours: 5.24, Theirs: 3.57, Ratio: 1.47, Pairs: spread},
-			wantCell:     "**1.5** (5.2/3.6 s), range 0.9–1.7",
-			wantBarLabel: "1.5",
+			wantCell:     "**1.47** (5.24/3.57 s), range 0.89–1.74",
+			wantBarLabel: "1.47",
 		},
 		"CPU time without a range": {
 			result:       result{Unit: probe.CPU, Ours: 5.24, Theirs: 3.57, Ratio: 1.47},
-			wantCell:     "**1.5** (5.2/3.6 s)",
-			wantBarLabel: "1.5",
+			wantCell:     "**1.47** (5.24/3.57 s)",
+			wantBarLabel: "1.47",
 		},
 		"equal requests": {
 			result:       result{Unit: probe.Requests, Ours: 8, Theirs: 8, Ratio: 1},

@@ -52,7 +52,7 @@ func TestSummaryShowsEachProjectInItsColumn(t *testing.T) {
 	const wantRows = `
 | binary | **0.50** (5/10 MB) | **0.40** (4/10 MB) | **0.40** (4/10 MB) |
 | heap | **0.10** (1/10 MB) | **0.20** (2/10 MB) | **0.30** (3/10 MB) |
-| CPU time of a restart | **0.1** (1.0/10.0 s) | **0.2** (2.0/10.0 s) | **0.3** (3.0/10.0 s) |
+| CPU time of a restart | **0.10** (1/10 s) | **0.20** (2/10 s) | **0.30** (3/10 s) |
 | requests of a restart | 1/10 | 2/10 | 3/10 |
 `
 	if got := summary(shown); !strings.HasSuffix(got, wantRows) {

@@ -11,6 +11,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
 // report contains the paths of the files that show the results. Files without a path are not written.
@@ -157,31 +159,78 @@ func lineTitle(r result) string {
 	return r.Name
 }
 
+// maxFullColumns is how many columns stay readable if each cell has two figures and their ratio.
+const maxFullColumns = 2
+
 // table returns the results as Markdown: a table for each group of rows, with a column for each unit.
+// A wide table shows only ratios, and is followed by a folded one with the figures behind them.
 func table(results []result) string {
 	results = slices.DeleteFunc(slices.Clone(results), onlyInJSON)
 	var b strings.Builder
 	b.WriteString(costPerResource(results) + measuredWith(results))
-	group := func(r result) string { return strings.Split(r.Row, ":")[0] }
-	for _, section := range runs(results, group) {
-		title, lines := group(section[0]), runs(section, func(r result) string { return r.Name })
-		if title != "" {
-			fmt.Fprintf(&b, "\n### %s%s\n", strings.ToUpper(title[:1]), title[1:])
+
+	for _, section := range runs(results, func(r result) string { return tableOf(r.Row) }) {
+		if title := tableOf(section[0].Row); title != "" {
+			fmt.Fprintf(&b, "\n### %s%s\n\n%s\n", strings.ToUpper(title[:1]), title[1:], captions[title])
 		}
-		b.WriteString("\n| |")
-		for _, r := range lines[0] {
-			fmt.Fprintf(&b, " %s |", r.Unit)
+
+		lines := runs(section, func(r result) string { return r.Name })
+		full := grid(lines, fullHeading, fullCell)
+		if len(lines[0]) <= maxFullColumns {
+			b.WriteString(full)
+			continue
 		}
-		fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("--:|", len(lines[0])))
-		for _, line := range lines {
-			fmt.Fprintf(&b, "| %s |", lineTitle(line[0]))
-			for _, r := range line {
-				fmt.Fprintf(&b, " %s / %s = **%.2f**%s |", short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
-			}
-			b.WriteString("\n")
-		}
+		b.WriteString(grid(lines, ratioHeading, ratioCell))
+		fmt.Fprintf(&b, "\n<details>\n<summary>The figures behind these ratios</summary>\n%s\n</details>\n", full)
 	}
 	return b.String()
+}
+
+// tableOf returns the name of the table that shows a row.
+func tableOf(rowName string) string {
+	name, _, _ := strings.Cut(rowName, ":")
+	return name
+}
+
+// grid returns one Markdown table. All lines must have the same units.
+func grid(lines [][]result, columnHeading, cell func(result) string) string {
+	var b strings.Builder
+	b.WriteString("\n| |")
+	for _, r := range lines[0] {
+		fmt.Fprintf(&b, " %s |", columnHeading(r))
+	}
+	fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("--:|", len(lines[0])))
+
+	for _, line := range lines {
+		fmt.Fprintf(&b, "| %s |", lineTitle(line[0]))
+		for _, r := range line {
+			fmt.Fprintf(&b, " %s |", cell(r))
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}
+
+// fullHeading returns what was measured with its unit, such as "live heap, MB".
+func fullHeading(r result) string { return string(r.Unit) }
+
+// fullCell returns the figures of both libraries, and their ratio.
+func fullCell(r result) string {
+	return fmt.Sprintf("%s / %s = **%.2f**%s", short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
+}
+
+// ratioHeading returns only what was measured, such as "live heap", because a ratio has no unit.
+func ratioHeading(r result) string {
+	quantity, _, _ := strings.Cut(string(r.Unit), ",")
+	return quantity
+}
+
+// ratioCell returns the result's headline, which is bold if it is a ratio.
+func ratioCell(r result) string {
+	if r.Unit == probe.Requests {
+		return headline(r)
+	}
+	return "**" + headline(r) + "**" + r.Pairs.suffix()
 }
 
 // runs splits results where the key changes.

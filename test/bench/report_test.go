@@ -27,12 +27,16 @@ func TestTable(t *testing.T) {
 	want := `
 ### Operator
 
+` + captions["operator"] + `
+
 | | requests |
 |---|--:|
 | <a> | 7 / 9000 = **0.00** |
 | b | 30 / 10 = **3.00** |
 
 ### Cache
+
+` + captions["cache"] + `
 
 | | heap, kB | Get, µs |
 |---|--:|--:|
@@ -41,6 +45,45 @@ func TestTable(t *testing.T) {
 	singleRun := result{Row: applyRow, Name: "Apply: churn", Unit: probe.Requests, Ours: 1, Theirs: 1, Ratio: 1}
 	if got := table(append(slices.Clone(sampleResults), singleRun)); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// A table with many columns leads with ratios, and loses none of the figures behind them.
+func TestWideTableFoldsItsFigures(t *testing.T) {
+	spread := pairs{Count: 5, Lowest: 0.6, Highest: 0.91}
+	results := []result{
+		{Name: "restart", Unit: probe.Heap, Ours: 30, Theirs: 90, Ratio: 0.333},
+		{Name: "restart", Unit: probe.CPU, Ours: 3, Theirs: 4, Ratio: 0.75, Pairs: spread},
+		{Name: "restart", Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
+	}
+	const want = `
+| | live heap | CPU | requests |
+|---|--:|--:|--:|
+| restart | **0.33** | **0.75** (0.60 to 0.91 in 5 pairs) | 1508/8 |
+
+<details>
+<summary>The figures behind these ratios</summary>
+
+| | live heap, MB | CPU, s | requests |
+|---|--:|--:|--:|
+| restart | 30 / 90 = **0.33** | 3 / 4 = **0.75** (0.60 to 0.91 in 5 pairs) | 1508 / 8 = **188.50** |
+
+</details>
+`
+
+	got := table(results)
+
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// Each table says what it measures, also one that is measured only on demand.
+func TestEachTableHasACaption(t *testing.T) {
+	for _, row := range rows() {
+		if name := tableOf(row.name); captions[name] == "" {
+			t.Errorf("the table %q has no caption, want one in captions.go", name)
+		}
 	}
 }
 

@@ -1,0 +1,37 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// captions say what each table of docs/figures.md measures, by the name of the table. They contain
+// no results, so they stay true after the next run.
+var captions = map[string]string{
+	"operator": "Each of 1,500 custom resources owns a Deployment, a Service and a ConfigMap, reads a Secret, " +
+		"and counts its two pods. A row names [the operator's code and the phase of its run](#terms-in-the-tables).",
+
+	"cache": "The memory and the CPU time for each object, in each [way to store it](cache.md#memory). " +
+		"`Get` reads all objects in turn, so packed ones must be decoded.",
+
+	"service": "A program that caches 3,000 pods, without a manager.",
+
+	"busy cache": "The cost of one call or event among many. " +
+		"A repeated `Get` reads the same object each time, so that object stays decoded.",
+
+	"few resources": "The operator of the first table, at a restart in a small cluster.",
+
+	"binary size": "Stripped binaries. A program on compat contains client-go's scheme, and so all API groups.",
+
+	"start": "The time that passes after the process starts, including its waits.",
+
+	"Secrets": "A cache of large Secrets. The second row is what a new project keeps, which does not cache their contents.",
+
+	"admission": "Two whole requests for a small pod, one to a defaulter and one to a validator. " +
+		"The time includes HTTPS and the client, which are the same for both libraries.",
+
+	"defaulter": "Only the handler of a defaulter that changes one field. " +
+		"Unlike the table *Admission*, it has a custom resource, no connection and no validator.",
+
+	"build": "Compiling a plain manager with an empty build cache.",
+
+	"growth": "Here Wherry is compared with itself, at a tenth of the resources.",
+}
