@@ -18,11 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/compiler"
 )
 
-// noDebugInfo saves the compiler from writing what the linker drops anyway. The flag is part of the key of the build cache, so it
-// covers only packages that no operator imports. The Makefile has the same flag, for the server's own tests.
-const noDebugInfo = "-gcflags=k8s.io/kubernetes/...=-dwarf=false"
-
-// tellEvery is how often a build says how far it is.
+// tellEvery is how often a download says how far it is.
 const tellEvery = 5 * time.Second
 
 // ldflagsFile lies beside the program's source and holds, on one line, the
@@ -31,7 +27,11 @@ const tellEvery = 5 * time.Second
 const ldflagsFile = "LDFLAGS"
 
 // thisMachine is the setting of compile for a program that runs here.
-var thisMachine = []string{"GOOS=" + runtime.GOOS, "GOARCH=" + runtime.GOARCH}
+var thisMachine = []string{
+	"GOOS=" + runtime.GOOS,
+	"GOARCH=" + runtime.GOARCH,
+	"GOFLAGS=-buildvcs=false " + compiler.QuickFlags(),
+}
 
 // compile runs go build in source and reports to progress. machine says
 // what to build for, in variables of the go command. The environment is the
@@ -43,17 +43,23 @@ func compile(ctx context.Context, source, target string, machine []string, progr
 	if err != nil {
 		return fmt.Errorf("build the API server program: %w", err)
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-v", noDebugInfo, "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, ".")
-	cmd.Dir = source
-	cmd.Env = append(without("GOFLAGS", "GOOS", "GOARCH", "GOWORK"), "GOFLAGS=-buildvcs=false", "GOWORK=off")
-	cmd.Env = compiler.WithFewerCollections(append(cmd.Env, machine...))
+	env := append(without("GOFLAGS", "GOOS", "GOARCH", "GOWORK"), "GOFLAGS=-buildvcs=false", "GOWORK=off")
+	env = compiler.WithFewerCollections(append(env, machine...))
+
+	var state buildState
+	stopReports := state.reportTo(progress)
+	defer stopReports()
+	state.total.Store(countUncached(ctx, source, env))
+
+	cmd := exec.CommandContext(ctx, "go", "build", "-v", "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, ".")
+	cmd.Dir, cmd.Env = source, env
 	said, err := cmd.StderrPipe()
 	if err != nil {
 		return err
 	}
 	var other []string
 	if err = cmd.Start(); err == nil {
-		other = follow(said, progress)
+		other = follow(said, &state)
 		err = cmd.Wait()
 	}
 	if err != nil {
@@ -71,30 +77,30 @@ const keep = 40
 // longestLine bounds a line of the compiler's.
 const longestLine = 1 << 20
 
-// follow reports the output of go build -v until it ends, and returns
+// follow counts the packages in the output of go build -v until it ends, and returns
 // the last of its other lines.
-func follow(said io.Reader, progress io.Writer) (other []string) {
-	last, count := time.Now(), 0
-	tell := func(format string, args ...any) {
-		if time.Since(last) >= tellEvery {
-			last = time.Now()
-			fmt.Fprintf(progress, "building the API server program: "+format+"\n", args...)
-		}
-	}
+func follow(said io.Reader, state *buildState) (other []string) {
 	lines := bufio.NewScanner(said)
 	lines.Buffer(nil, longestLine)
 	for lines.Scan() {
 		line := lines.Text()
-		if module, ok := strings.CutPrefix(line, "go: downloading "); ok {
-			tell("downloading %s", module)
-		} else if strings.ContainsAny(line, " \t") {
+		if !strings.ContainsAny(line, " \t") {
+			state.begun.Add(1)
+		} else if !strings.HasPrefix(line, "go: downloading ") {
 			if other = append(other, line); len(other) > keep {
 				other = other[1:]
 			}
-		} else {
-			count++
-			tell("package %d of about 2,300 at most, %s", count, line)
 		}
 	}
 	return other
+}
+
+// countUncached downloads the modules that the build needs, and returns how many of its packages
+// are not in the build cache. It leaves errors to the build, which meets them again.
+func countUncached(ctx context.Context, source string, env []string) int64 {
+	cmd := exec.CommandContext(ctx, "go", "list", "-deps", "-f={{if .Stale}}{{.ImportPath}}{{end}}", ".")
+	cmd.Dir, cmd.Env = source, env
+	cmd.WaitDelay = time.Second
+	packages, _ := cmd.Output()
+	return int64(len(strings.Fields(string(packages))))
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package compiler tunes the Go compiler's garbage collector, so that Kubernetes builds faster.
+// Package compiler tunes the Go compiler's flags and garbage collector, so that Kubernetes builds faster.
 package compiler
 
 import (

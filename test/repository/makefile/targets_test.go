@@ -71,6 +71,7 @@ func newFakeClone(t *testing.T, name string) string {
 	files := map[string]string{
 		"Makefile":                          readRepoFile(t, "Makefile"),
 		"test/deprecated.mk":                readRepoFile(t, "test/deprecated.mk"),
+		quickFlagsFile:                      readRepoFile(t, quickFlagsFile),
 		"test/bench/go.sum":                 "",
 		"test/apiserver/LDFLAGS":            "",
 		"test/release/testdata/memo/go.mod": "",
