@@ -32,7 +32,10 @@ func main() {
 	} else {
 		err = run(ctx, cfg)
 	}
-	if err != nil {
+
+	// A signal during the start cancels a request, which is no failure.
+	interrupted := ctx.Err() != nil && errors.Is(err, context.Canceled)
+	if err != nil && !interrupted {
 		exit(err)
 	}
 }

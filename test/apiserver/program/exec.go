@@ -41,9 +41,10 @@ func execute(ctx context.Context, stop *stopper, args []string, kubeconfig strin
 	dieWithParent(cmd)
 	// Do this before the start. Otherwise, a signal in between would stop this program and COMMAND.
 	known := make(chan struct{})
+	var group groupWatch
 	stop.redirect(func(sig os.Signal) {
 		if <-known; cmd.Process != nil {
-			handOn(cmd.Process, sig)
+			handOn(cmd.Process, sig, &group)
 		}
 	})
 	defer stop.redirect(nil)
@@ -60,6 +61,8 @@ func execute(ctx context.Context, stop *stopper, args []string, kubeconfig strin
 		}
 	}()
 	err := <-started
+	stopWatch := group.start()
+	defer stopWatch()
 	close(known)
 	if err != nil {
 		status := exitCannotRun
@@ -95,13 +98,17 @@ func execute(ctx context.Context, stop *stopper, args []string, kubeconfig strin
 
 // handOn forwards a signal to COMMAND. Other programs may send an interrupt to the whole process group, and a second one often
 // kills a program. So if COMMAND may have received the interrupt already, handOn waits some time, and forwards it only if COMMAND
-// is still running.
-func handOn(command *os.Process, sig os.Signal) {
+// is still running, and its group is not known to have been interrupted.
+func handOn(command *os.Process, sig os.Signal, group *groupWatch) {
 	send := func() { _ = command.Signal(sig) } // it may have exited
 	switch {
 	case fromTerminal(sig):
 	case sig == os.Interrupt:
-		time.AfterFunc(groupGrace, send)
+		time.AfterFunc(groupGrace, func() {
+			if !group.takeInterrupt() || !isInOurGroup(command) {
+				send()
+			}
+		})
 	default:
 		send()
 	}

@@ -31,3 +31,9 @@ func fromTerminal(sig os.Signal) bool {
 	foreground, err := unix.IoctlGetInt(int(tty.Fd()), unix.TIOCGPGRP)
 	return err == nil && foreground == unix.Getpgrp()
 }
+
+// isInOurGroup reports whether a signal to this program's process group also reaches process.
+func isInOurGroup(process *os.Process) bool {
+	group, err := unix.Getpgid(process.Pid)
+	return err == nil && group == unix.Getpgrp()
+}
