@@ -17,6 +17,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
+	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
@@ -52,7 +53,7 @@ func (r *podCounter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 // run starts a manager with one controller, and blocks until ctx ends.
 func run(ctx context.Context, cfg *rest.Config) error {
 	noMetrics := metricsserver.Options{BindAddress: "0"}
-	mgr, err := ctrl.NewManager(cfg, ctrl.Options{Metrics: noMetrics})
+	mgr, err := manager.New(cfg, manager.Options{Metrics: noMetrics})
 	if err != nil {
 		return err
 	}

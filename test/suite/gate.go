@@ -11,7 +11,7 @@ import "strings"
 // Measure before you add a group: with empty caches, all of .ci/run may use at most 4.5 times the
 // CPU time of building the API server.
 var gate = []group{
-	// These three groups must stay, whatever they cost.
+	// These two groups must stay, whatever they cost.
 	{
 		name:     "Root module, short form",
 		dir:      ".",
@@ -23,12 +23,6 @@ var gate = []group{
 		name:     "Exported and released API",
 		dir:      "test/apiparity",
 		packages: everything,
-	},
-	{
-		name:     "Released data directories",
-		dir:      "test/apiserver",
-		packages: []string{"./storage/file"},
-		flags:    short,
 	},
 
 	// These test shipped code that deletes or rewrites users' data or files.

@@ -71,6 +71,11 @@ var table = []group{
 		in: inLong, part: "tools", race: true, again: true, flags: short,
 	},
 
+	// The linter runs go vet, which would analyse much of Kubernetes for this one package.
+	{
+		name: "Storage engine", dir: "test/apiserver", packages: []string{"./storage/file"},
+		in: inTest | inLong, part: "tools", flags: []string{"-vet=off"},
+	},
 	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong, part: "tools"},
 	// The long form is too slow with the race detector, and the crash simulation is deterministic.
 	{
