@@ -12,8 +12,9 @@ import (
 // for the text in planted.
 
 const (
-	bucketController = "internal/controller/bucket_controller.go"
-	storeController  = "internal/controller/store_controller.go"
+	bucketController  = "internal/controller/bucket_controller.go"
+	gatewayController = "internal/controller/gateway_controller.go"
+	storeController   = "internal/controller/store_controller.go"
 )
 
 // allStoreFields lists the top-level fields of a Store, as exceptions for CheckSpecs.
@@ -136,6 +137,12 @@ func casesWithWarning(t *testing.T) []checkCase {
 			want:        []string{"CheckSpecs tried 1 of 2 "},
 			wantPrinted: []string{"stopped CheckSpecs early: the operator is never idle, .* dialing a pod"},
 		},
+		{
+			name:        "two controllers flip a field of the status",
+			test:        "TestBrokerSpecs",
+			planted:     "a second writer of the status",
+			wantPrinted: []string{`has logged a loop for default/broker-sample: .*status\.conditions`},
+		},
 	}
 }
 
@@ -228,6 +235,12 @@ func panicFailures(t *testing.T) []checkCase {
 			planted: "nil topic",
 			want:    []string{`with spec.notify.url="https://invented.invalid": ` + placeOf(t, bucketController, "*notify.Topic")},
 		},
+		{
+			name:    "a panic while other objects keep the operator busy",
+			test:    "TestGatewayAmongOthers",
+			planted: "a slow poll needs cpu",
+			want:    []string{": without spec.cpu: " + placeOf(t, gatewayController, "obj.Spec.CPU[0]")},
+		},
 	}
 }
 
@@ -261,6 +274,12 @@ func invalidChildFailures() []checkCase {
 			name:    "a child for keep has no name",
 			test:    "TestGatewayController",
 			planted: "no default name",
+			want:    []string{": without spec.accountName: ", "ServiceAccount", "has no name"},
+		},
+		{
+			name:    "a child for keep has no name, and no condition says so",
+			test:    "TestGatewayController",
+			planted: "no default name, without keep.Status",
 			want:    []string{": without spec.accountName: ", "ServiceAccount", "has no name"},
 		},
 		{

@@ -13,6 +13,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/reconcile"
 
 	"example.com/shop/api/v1alpha1"
 	"example.com/shop/internal/planted"
@@ -25,7 +26,23 @@ import (
 type BrokerReconciler struct{ client.Client }
 
 func (r *BrokerReconciler) SetupWithManager(mgr ctrl.Manager) error {
+	if planted.Is("a second writer of the status") {
+		err := ctrl.NewControllerManagedBy(mgr).Named("health").For(&v1alpha1.Broker{}).Complete(reconcile.AsReconciler(r.Client, health(*r)))
+		if err != nil {
+			return err
+		}
+	}
 	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Broker{}).Complete(r)
+}
+
+// health disagrees with BrokerReconciler about the reason of a condition.
+type health struct{ client.Client }
+
+func (h health) Reconcile(ctx context.Context, broker *v1alpha1.Broker) (ctrl.Result, error) {
+	if apimeta.SetStatusCondition(&broker.Status.Conditions, metav1.Condition{Type: "Deployed", Status: "True", Reason: "Healthy"}) {
+		return ctrl.Result{}, h.Status().Update(ctx, broker)
+	}
+	return ctrl.Result{}, nil
 }
 
 func (r *BrokerReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {

@@ -6,8 +6,11 @@ package controller
 import (
 	"cmp"
 	"context"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -35,7 +38,34 @@ func (r *GatewayReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	if err := r.Get(ctx, req.NamespacedName, &obj); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
+	switch {
+	case planted.Is("no default name, without keep.Status"):
+		return r.syncWithOwnStatus(ctx, &obj)
+	case planted.Is("a slow poll needs cpu"):
+		return keep.Status(ctx, r.Client, &obj, pollGateway)
+	}
 	return keep.Status(ctx, r.Client, &obj, r.sync)
+}
+
+// syncWithOwnStatus reports an error only by returning it.
+func (r *GatewayReconciler) syncWithOwnStatus(ctx context.Context, obj *v1alpha1.Gateway) (ctrl.Result, error) {
+	if _, err := r.sync(ctx, obj); err != nil {
+		return ctrl.Result{}, err
+	}
+
+	ready := metav1.Condition{Type: "Ready", Status: "True", Reason: "Applied", ObservedGeneration: obj.Generation}
+	if apimeta.SetStatusCondition(&obj.Status.Conditions, ready) {
+		return ctrl.Result{}, r.Status().Update(ctx, obj)
+	}
+	return ctrl.Result{}, nil
+}
+
+// pollGateway pretends to ask an outside system. With over 20 Gateways, the worker is never idle.
+func pollGateway(_ context.Context, obj *v1alpha1.Gateway) (ctrl.Result, error) {
+	time.Sleep(50 * time.Millisecond)
+	_ = obj.Spec.CPU[0]
+	return ctrl.Result{RequeueAfter: time.Second}, nil
 }
 
 func (r *GatewayReconciler) sync(ctx context.Context, obj *v1alpha1.Gateway) (ctrl.Result, error) {
@@ -72,7 +102,7 @@ func gatewayService(obj *v1alpha1.Gateway) *corev1.Service {
 
 func gatewayAccount(obj *v1alpha1.Gateway) *corev1.ServiceAccount {
 	name := cmp.Or(obj.Spec.AccountName, obj.Name)
-	if planted.Is("no default name") || planted.Is("no default name, without keep") {
+	if planted.Is("no default name") || planted.Is("no default name, without keep.Status") || planted.Is("no default name, without keep") {
 		name = obj.Spec.AccountName
 	}
 	return &corev1.ServiceAccount{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: name}}

@@ -4,6 +4,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"strings"
@@ -95,6 +96,22 @@ func TestSiteWithStatusByHand(t *testing.T) {
 	operator.WaitForCondition(t, site, "Ready")
 
 	operator.CheckSpecs(t, site)
+}
+
+// TestGatewayAmongOthers checks the last of 31 Gateways.
+func TestGatewayAmongOthers(t *testing.T) {
+	operator := start(t, v1alpha1.AddToScheme)
+	gateway := readSample(t, "shop_v1alpha1_gateway.yaml", &v1alpha1.Gateway{})
+	for i := range 30 {
+		other := gateway.DeepCopy()
+		other.Name = fmt.Sprint("other-", i)
+		other.Spec.AccountName = other.Name
+		must(t, operator.Create(t.Context(), other))
+	}
+	must(t, operator.Create(t.Context(), gateway))
+	operator.WaitForCondition(t, gateway, "Ready")
+
+	operator.CheckSpecs(t, gateway)
 }
 
 // startBroker starts the operator as a team would after wherry migrate: with kubebuilder's log
