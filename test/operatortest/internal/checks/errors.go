@@ -11,7 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
@@ -83,7 +83,7 @@ func (e *stepError) Error() string {
 	}
 
 	// The text of a panic includes a long stack trace, so begin with a summary and the advice.
-	if panicked, ok := errors.AsType[*rehearsal.Panic](e.err); ok {
+	if panicked, ok := errors.AsType[*operatorlog.Panic](e.err); ok {
 		return fmt.Sprintf("%s: %s: %s%s\n\n%v", e.step, panicked.Place, panicked.Value, advice, e.err)
 	}
 	return fmt.Sprintf("%s: %v%s", e.step, e.err, advice)

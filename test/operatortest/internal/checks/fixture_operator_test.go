@@ -15,6 +15,8 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
@@ -45,7 +47,7 @@ type scriptedOperator struct {
 	restarts    int
 	writes      *written.Log
 	malformed   map[written.Rejection]time.Time
-	latestPanic *rehearsal.Panic
+	latestPanic *operatorlog.Panic
 	versions    []apiextensionsv1.CustomResourceDefinitionVersion
 	excused     string
 }
@@ -63,7 +65,7 @@ type scriptedProcess struct {
 	resultErr error     // of that reconcile
 
 	reconciles, successes int
-	failures              rehearsal.Failures
+	failures              operatorlog.Failures
 }
 
 // step lets the time between two polls pass, and does the operator's work in the middle of it.
@@ -116,7 +118,7 @@ func (o *scriptedOperator) endReconcile() {
 		return
 	}
 
-	o.failures = rehearsal.Failures{Count: o.failures.Count + 1, Latest: o.resultErr.Error(), Controller: controllerName}
+	o.failures = operatorlog.Failures{Count: o.failures.Count + 1, Latest: o.resultErr.Error(), Controller: controllerName}
 	o.requeueAfter(o.backoff)
 	o.backoff *= 2
 }
@@ -170,8 +172,8 @@ func (o *scriptedOperator) WaitInTest(_ context.Context, limit time.Duration, ch
 	}
 }
 
-func (o *scriptedOperator) Activity(context.Context) (rehearsal.Activity, error) {
-	activity := rehearsal.Activity{Reconciles: o.reconciles, Successes: o.successes, SuccessesOf: map[string]int{controllerName: o.successes}}
+func (o *scriptedOperator) Activity(context.Context) (metrics.Activity, error) {
+	activity := metrics.Activity{Reconciles: o.reconciles, Successes: o.successes, SuccessesOf: map[string]int{controllerName: o.successes}}
 	if o.isRunning || o.isDue() {
 		activity.Busy = true
 		activity.BusyOf = map[string]bool{controllerName: true}
@@ -179,9 +181,9 @@ func (o *scriptedOperator) Activity(context.Context) (rehearsal.Activity, error)
 	return activity, nil
 }
 
-func (o *scriptedOperator) LatestPanic() *rehearsal.Panic { return o.latestPanic }
+func (o *scriptedOperator) LatestPanic() *operatorlog.Panic { return o.latestPanic }
 
-func (o *scriptedOperator) FailuresOf(string, types.NamespacedName) rehearsal.Failures {
+func (o *scriptedOperator) FailuresOf(string, types.NamespacedName) operatorlog.Failures {
 	return o.failures
 }
 

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
@@ -88,7 +88,7 @@ func fails(message string) reconciler {
 }
 
 func panics(o *scriptedOperator, _ *site) error {
-	o.latestPanic = &rehearsal.Panic{Value: "panic: nil pointer", Place: "site.go:7"}
+	o.latestPanic = &operatorlog.Panic{Value: "panic: nil pointer", Place: "site.go:7"}
 	return errors.New("panic: nil pointer [recovered]")
 }
 

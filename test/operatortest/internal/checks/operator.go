@@ -11,11 +11,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// Operator is what the checks need from a running operator. [rehearsal.Rehearsal] implements it,
+// Operator is what the checks need from a running operator. *rehearsal.Rehearsal implements it,
 // and its methods have the details.
 type Operator interface {
 	Process
@@ -32,18 +33,18 @@ type Process interface {
 	// WithOperator calls request at a time when the operator's webhooks are available.
 	WithOperator(request func() error) error
 	// WaitInTest polls check until that returns nil, or the operator has failed. After limit, it
-	// returns a [rehearsal.TimeoutError].
+	// returns a *rehearsal.TimeoutError.
 	WaitInTest(ctx context.Context, limit time.Duration, check func() error) error
 }
 
 // Monitor reports what the operator has done.
 type Monitor interface {
 	// Activity reads the metrics of the current process.
-	Activity(ctx context.Context) (rehearsal.Activity, error)
+	Activity(ctx context.Context) (metrics.Activity, error)
 	// LatestPanic returns the latest panic, or nil. Each panic has its own pointer.
-	LatestPanic() *rehearsal.Panic
+	LatestPanic() *operatorlog.Panic
 	// FailuresOf returns the errors that the current process has logged for an object.
-	FailuresOf(kind string, name types.NamespacedName) rehearsal.Failures
+	FailuresOf(kind string, name types.NamespacedName) operatorlog.Failures
 	// MalformedWrites returns the writes whose object the API server could not use, each with the
 	// time of its last attempt.
 	MalformedWrites() map[written.Rejection]time.Time

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
@@ -36,7 +36,7 @@ func TestWhenWaitingIsFutile(t *testing.T) {
 			futileAt := never
 
 			for poll := 1; poll <= pollsInAMinute && futileAt == never; poll++ {
-				now := snapshot{activity: rehearsal.Activity{Busy: tc.busy}}
+				now := snapshot{activity: metrics.Activity{Busy: tc.busy}}
 				if tc.pollsPerReconcile > 0 {
 					now.activity.Reconciles = poll / tc.pollsPerReconcile
 				}
@@ -58,15 +58,15 @@ func TestWhenWaitingIsFutile(t *testing.T) {
 // A second controller that is always busy must not stop the check of the object's own controller.
 func TestRestingController(t *testing.T) {
 	tests := map[string]struct {
-		activity rehearsal.Activity // at each poll
+		activity metrics.Activity // at each poll
 		want     bool
 	}{
 		"the other controller has succeeded and rests": {
-			activity: rehearsal.Activity{BusyOf: map[string]bool{"probe": true}, SuccessesOf: map[string]int{"probe": 9, "site": 1}},
+			activity: metrics.Activity{BusyOf: map[string]bool{"probe": true}, SuccessesOf: map[string]int{"probe": 9, "site": 1}},
 			want:     true,
 		},
 		"the other controller has had nothing to do": {
-			activity: rehearsal.Activity{BusyOf: map[string]bool{"probe": true}, SuccessesOf: map[string]int{"probe": 9, "site": 0}},
+			activity: metrics.Activity{BusyOf: map[string]bool{"probe": true}, SuccessesOf: map[string]int{"probe": 9, "site": 0}},
 		},
 	}
 	for name, tc := range tests {
