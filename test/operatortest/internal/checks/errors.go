@@ -55,6 +55,14 @@ func isTolerable(err error) bool {
 	return errors.Is(err, errRejected) || errors.Is(err, errNeverIdle)
 }
 
+// ignoreTolerable returns nil if err is tolerable, and otherwise err.
+func ignoreTolerable(err error) error {
+	if isTolerable(err) {
+		return nil
+	}
+	return err
+}
+
 // A stepError says during which step of CheckSpecs an error has happened.
 type stepError struct {
 	step   string // the name of a variant, or a phrase such as "deleting the object"
@@ -82,8 +90,8 @@ func (e *stepError) Error() string {
 		advice = "\n" + e.advice
 	}
 
-	// The text of a panic includes a long stack trace, so begin with a summary and the advice.
-	if panicked, ok := errors.AsType[*operatorlog.Panic](e.err); ok {
+	// The text of a logged panic has a long stack trace, so begin with a summary and the advice.
+	if panicked, ok := errors.AsType[*operatorlog.Panic](e.err); ok && panicked.Value != "" {
 		return fmt.Sprintf("%s: %s: %s%s\n\n%v", e.step, panicked.Place, panicked.Value, advice, e.err)
 	}
 	return fmt.Sprintf("%s: %v%s", e.step, e.err, advice)

@@ -4,6 +4,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"testing"
@@ -33,6 +34,16 @@ type script struct {
 	reconcile reconciler // the default is deploy
 	webhook   webhook    // may be nil
 	ignores   siteFilter // the events that a predicate drops; may be nil
+
+	// polledSites is the number of other sites. The worker polls one of them in each step, so it is
+	// never idle, and the sample waits in the queue behind all of them.
+	polledSites int
+
+	// tornScrapes makes each failure look like a success for one poll. That happens if a reconcile
+	// ends after a scrape has read the count of errors, and before it reads the total.
+	tornScrapes bool
+
+	logDelay time.Duration // until the test has read a logged error
 }
 
 // A scriptedOperator implements Operator, with one controller that reconciles the sample. It has
@@ -44,12 +55,13 @@ type scriptedOperator struct {
 	t       *testing.T
 	cluster client.WithWatch
 
-	restarts    int
-	writes      *written.Log
-	malformed   map[written.Rejection]time.Time
-	latestPanic *operatorlog.Panic
-	versions    []apiextensionsv1.CustomResourceDefinitionVersion
-	excused     string
+	restarts      int
+	writes        *written.Log
+	malformed     map[written.Rejection]time.Time
+	latestPanic   *operatorlog.Panic
+	unloggedPanic *operatorlog.Panic // becomes latestPanic when the counters are read
+	versions      []apiextensionsv1.CustomResourceDefinitionVersion
+	excused       string
 }
 
 // scriptedProcess is the state that a restart resets.
@@ -65,7 +77,13 @@ type scriptedProcess struct {
 	resultErr error     // of that reconcile
 
 	reconciles, successes int
-	failures              operatorlog.Failures
+	failures              []loggedError
+	loops                 []operatorlog.Loop
+}
+
+type loggedError struct {
+	text string
+	at   time.Time
 }
 
 // step lets the time between two polls pass, and does the operator's work in the middle of it.
@@ -76,6 +94,9 @@ func (o *scriptedOperator) step() {
 	o.enqueueIfChanged()
 	if !o.isRunning && o.isDue() {
 		o.beginReconcile()
+	} else if o.polledSites > 0 {
+		o.reconciles++
+		o.successes++
 	}
 	if o.isRunning && !time.Now().Before(o.endsAt) {
 		o.endReconcile()
@@ -97,7 +118,10 @@ func (o *scriptedOperator) enqueueIfChanged() {
 	}
 }
 
-func (o *scriptedOperator) requeueAfter(delay time.Duration) { o.dueAt = time.Now().Add(delay) }
+func (o *scriptedOperator) requeueAfter(delay time.Duration) {
+	inQueue := time.Duration(o.polledSites) * pollInterval
+	o.dueAt = time.Now().Add(delay + inQueue)
+}
 
 func (o *scriptedOperator) isDue() bool { return !o.dueAt.IsZero() && !time.Now().Before(o.dueAt) }
 
@@ -118,7 +142,7 @@ func (o *scriptedOperator) endReconcile() {
 		return
 	}
 
-	o.failures = operatorlog.Failures{Count: o.failures.Count + 1, Latest: o.resultErr.Error(), Controller: controllerName}
+	o.failures = append(o.failures, loggedError{text: o.resultErr.Error(), at: time.Now()})
 	o.requeueAfter(o.backoff)
 	o.backoff *= 2
 }
@@ -173,8 +197,17 @@ func (o *scriptedOperator) WaitInTest(_ context.Context, limit time.Duration, ch
 }
 
 func (o *scriptedOperator) Activity(context.Context) (metrics.Activity, error) {
-	activity := metrics.Activity{Reconciles: o.reconciles, Successes: o.successes, SuccessesOf: map[string]int{controllerName: o.successes}}
-	if o.isRunning || o.isDue() {
+	o.latestPanic = cmp.Or(o.unloggedPanic, o.latestPanic)
+	o.unloggedPanic = nil
+
+	successes := o.successes
+	hasJustFailed := len(o.failures) > 0 && time.Since(o.failures[len(o.failures)-1].at) < pollInterval
+	if o.tornScrapes && hasJustFailed {
+		successes++
+	}
+
+	activity := metrics.Activity{Reconciles: o.reconciles, Successes: successes, SuccessesOf: map[string]int{controllerName: successes}}
+	if o.isRunning || o.isDue() || o.polledSites > 0 {
 		activity.Busy = true
 		activity.BusyOf = map[string]bool{controllerName: true}
 	}
@@ -184,8 +217,16 @@ func (o *scriptedOperator) Activity(context.Context) (metrics.Activity, error) {
 func (o *scriptedOperator) LatestPanic() *operatorlog.Panic { return o.latestPanic }
 
 func (o *scriptedOperator) FailuresOf(string, types.NamespacedName) operatorlog.Failures {
-	return o.failures
+	var read operatorlog.Failures
+	for _, failure := range o.failures {
+		if time.Since(failure.at) >= o.logDelay {
+			read = operatorlog.Failures{Count: read.Count + 1, Latest: failure.text, Controller: controllerName}
+		}
+	}
+	return read
 }
+
+func (o *scriptedOperator) Loops() []operatorlog.Loop { return o.loops }
 
 func (o *scriptedOperator) MalformedWrites() map[written.Rejection]time.Time { return o.malformed }
 

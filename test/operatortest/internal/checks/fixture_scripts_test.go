@@ -88,7 +88,7 @@ func fails(message string) reconciler {
 }
 
 func panics(o *scriptedOperator, _ *site) error {
-	o.latestPanic = &operatorlog.Panic{Value: "panic: nil pointer", Place: "site.go:7"}
+	o.latestPanic = &operatorlog.Panic{Value: "panic: nil pointer", Place: "site.go:7", Message: "a reconciler has panicked"}
 	return errors.New("panic: nil pointer [recovered]")
 }
 

@@ -5,6 +5,7 @@ package checks
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
@@ -94,7 +95,7 @@ func (tc verdictCase) run(t *testing.T, run check) *scriptedOperator {
 	return o
 }
 
-// startWithSample starts an operator, creates the sample, and lets the operator take one step.
+// startWithSample starts an operator, creates the sample, and waits for its turn in the queue.
 func startWithSample(t *testing.T, s script) (*scriptedOperator, Target) {
 	if s.reconcile == nil {
 		s.reconcile = deploy
@@ -117,6 +118,10 @@ func startWithSample(t *testing.T, s script) (*scriptedOperator, Target) {
 
 	o.must(o.cluster.Create(t.Context(), &site{ObjectMeta: named(sampleKey.Name), Spec: sampleSpec}))
 	o.step()
+	for i := range s.polledSites {
+		o.must(o.cluster.Create(t.Context(), &site{ObjectMeta: named(fmt.Sprint("other-", i)), Spec: sampleSpec}))
+		o.step()
+	}
 	return o, target
 }
 

@@ -6,19 +6,16 @@ package checks
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
-
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
 // checkChildrenAreValid returns an error if the operator could not create a child of the object
 // that was created at createdAt, because the child is invalid.
-func (c *specCheck) checkChildrenAreValid(ctx context.Context, now snapshot, createdAt time.Time) error {
-	rejected, err := c.rejectedChildren(ctx, now, createdAt)
+func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, createdAt time.Time) error {
+	rejected, err := c.rejectedChildren(ctx, now.snapshot, createdAt)
 	if err != nil {
 		return err
 	}
@@ -79,38 +76,4 @@ func (c *specCheck) isMissing(ctx context.Context, child written.Key, rejectedAt
 		}
 	}
 	return true
-}
-
-// namelessWrite matches the errors of package keep and of the client for a child without a name or
-// a namespace. It does not match a get with an empty name, which only means that an optional
-// reference is not set.
-var namelessWrite = regexp.MustCompile(
-	`the child has no name|has no namespace: set one` +
-		`|\b(apply|create|patch) \S+ "[^"]*": (resource name may not be empty|an empty namespace may not be set)`,
-)
-
-// namelessChild returns the operator's error about a child without a name or a namespace, or "" if
-// there is none. The request for such a child is never sent, so the audit log does not have it.
-func (c *specCheck) namelessChild(ctx context.Context, now snapshot) (string, error) {
-	if namelessWrite.MatchString(c.sample.status().String()) || namelessWrite.MatchString(c.sample.lastingError) {
-		return "", nil // this variant is not the cause
-	}
-
-	// Package keep does not retry such an error, but reports it in a condition.
-	stalled := apimeta.FindStatusCondition(now.status().conditions, "Stalled")
-	if now.status().isTrue("Stalled") && namelessWrite.MatchString(stalled.Message) {
-		return stalled.Message, nil
-	}
-
-	// Another operator returns the error. It must last, because the name may come from a status
-	// that is filled in a moment later.
-	failures := c.Running.FailuresOf(c.Object.Kind, c.Object.NamespacedName)
-	if !namelessWrite.MatchString(failures.Latest) {
-		return "", nil
-	}
-	lasting, err := c.lastingError(ctx, now)
-	if err != nil || !namelessWrite.MatchString(lasting) {
-		return "", err
-	}
-	return lasting, nil
 }

@@ -112,3 +112,32 @@ func TestNamelessChild(t *testing.T) {
 		{name: "also in the sample's error", script: script{reconcile: fails(noName)}, wantWarnings: []string{"^fails in each reconcile"}},
 	})
 }
+
+// Without keep.Status, only the object's errors show a nameless child. The verdict depends neither
+// on timing, nor on the successes that the metrics count for the whole controller.
+func TestNamelessChildWithoutACondition(t *testing.T) {
+	const failure = "^without spec.account: a child is invalid: " + noName
+	nameless := when(lacksAccount, fails(noName))
+	readyButNameless := when(lacksAccount, deploy, fails(noName))
+	immutable := denies(always, "update") // so that the creation has the first error
+
+	runCases(t, checkSpecs, []verdictCase{
+		{name: "a failure looks like a success", script: script{reconcile: nameless, tornScrapes: true}, wantFailure: failure},
+		{name: "another object succeeds", script: script{reconcile: nameless, polledSites: 1, webhook: immutable}, wantFailure: failure},
+		{
+			name:        "the status is ready before the error is in the log",
+			script:      script{reconcile: readyButNameless, webhook: immutable, logDelay: 4 * pollInterval},
+			wantFailure: failure,
+		},
+		{
+			name:   "the name arrives later, while another object succeeds",
+			script: script{reconcile: when(lacksAccount, atFirst(8*time.Second, fails(noName))), polledSites: 1},
+			except: []string{"spec.image", "spec.protected"},
+		},
+		{
+			name:     "the sample has the error too, while another object succeeds",
+			script:   script{reconcile: inOrder(deploy, fails(noName)), polledSites: 1},
+			wantNote: triedAll,
+		},
+	})
+}

@@ -41,10 +41,13 @@ type Process interface {
 type Monitor interface {
 	// Activity reads the metrics of the current process.
 	Activity(ctx context.Context) (metrics.Activity, error)
-	// LatestPanic returns the latest panic, or nil. Each panic has its own pointer.
+	// LatestPanic returns the latest panic, or nil. Each panic has its own pointer. A panic that the
+	// log lacks is known once Activity has read the counters.
 	LatestPanic() *operatorlog.Panic
 	// FailuresOf returns the errors that the current process has logged for an object.
 	FailuresOf(kind string, name types.NamespacedName) operatorlog.Failures
+	// Loops returns the reconcile loops that the current process has logged, oldest first.
+	Loops() []operatorlog.Loop
 	// MalformedWrites returns the writes whose object the API server could not use, each with the
 	// time of its last attempt.
 	MalformedWrites() map[written.Rejection]time.Time

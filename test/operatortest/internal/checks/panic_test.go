@@ -4,9 +4,12 @@
 package checks
 
 import (
+	"errors"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
 )
 
 // answersWithInternalError is a webhook that calls handle for the sites that match.
@@ -82,5 +85,23 @@ func TestPanics(t *testing.T) {
 			wantNote:     "^Rejected without spec.account: .*no account",
 			wantRejected: 1,
 		},
+	})
+}
+
+// A panic that only the counters show fails a check too, unless it is from before the check.
+func TestPanicsWithoutALogger(t *testing.T) {
+	const failure = "^without spec.account: the metrics count a panic\nHandle this spec"
+	panicsSilently := func(o *scriptedOperator, _ *site) error {
+		o.unloggedPanic = &operatorlog.Panic{Message: "the metrics count a panic"}
+		return errors.New("failed")
+	}
+
+	runCases(t, checkSpecs, []verdictCase{
+		{name: "in a reconciler", script: script{reconcile: when(lacksAccount, panicsSilently)}, wantFailure: failure},
+		{name: "in a webhook", script: script{webhook: answersWithInternalError(lacksAccount, panicsSilently)}, wantFailure: failure},
+		{name: "before the check", before: func(o *scriptedOperator) { _ = panicsSilently(o, nil) }, wantNote: triedAll},
+	})
+	runCases(t, checkRestart, []verdictCase{
+		{name: "after a restart", script: script{reconcile: when(hasStatus, panicsSilently)}, wantFailure: "the metrics count a panic"},
 	})
 }

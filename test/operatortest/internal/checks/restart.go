@@ -18,7 +18,7 @@ const UnstableAdvice = "Look for the time, a random value or the order of a map.
 // Restart returns an error if two restarts of the operator both change the same field. It adds its
 // other messages to report.
 func Restart(ctx context.Context, target Target, report *Report) error {
-	o := newObserver(target)
+	o := newObserver(ctx, target)
 	sample, err := o.awaitSample(ctx, report)
 	if err != nil {
 		return err

@@ -90,7 +90,7 @@ func TestReconcileAfterRestart(t *testing.T) {
 		{
 			name:        "it panics",
 			script:      script{reconcile: when(hasStatus, panics)},
-			wantFailure: "^after a restart: ",
+			wantFailure: "^after a restart: a reconciler has panicked",
 		},
 		{
 			name:   "it returns an error",

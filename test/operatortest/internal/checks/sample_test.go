@@ -12,7 +12,7 @@ import (
 
 // awaitSampleOnly is the first step of both checks.
 func awaitSampleOnly(t *testing.T, target Target, report *Report) error {
-	_, err := newObserver(target).awaitSample(t.Context(), report)
+	_, err := newObserver(t.Context(), target).awaitSample(t.Context(), report)
 	return err
 }
 
@@ -103,6 +103,11 @@ func TestUnfinishedSample(t *testing.T) {
 		{
 			name:         "each reconcile but the first fails",
 			script:       script{reconcile: inOrder(when(hasStatus, refused), requeuesAfter(0))},
+			wantWarnings: []string{"^fails in each reconcile"},
+		},
+		{
+			name:         "each reconcile fails during a scrape",
+			script:       script{reconcile: refused, tornScrapes: true},
 			wantWarnings: []string{"^fails in each reconcile"},
 		},
 		{

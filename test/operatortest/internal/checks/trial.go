@@ -112,7 +112,9 @@ func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVari
 
 	// One busy wait may be a long rollout. Two in a row, with different specs, will not end.
 	if withVariant.neverIdle && after.neverIdle {
-		return fmt.Errorf("%w. %s", errNeverIdle, busyAdvice)
+		if err := c.checkCanGoOn(withVariant); err != nil {
+			return err
+		}
 	}
 	if !c.hasRecovered(after.snapshot) {
 		return c.replaceWithSample(ctx, c.ownSpec)
@@ -147,12 +149,14 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 	}
 	result := storedOutcome(before, after)
 	if after.neverIdle && c.sample.neverIdle {
-		return result, fmt.Errorf("%w. %s", errNeverIdle, busyAdvice)
+		if err := c.checkCanGoOn(after); err != nil {
+			return result, err
+		}
 	}
 
 	// An invented value may rightly make a child invalid, such as the pull policy "invented".
 	if v.OnlyOmits {
-		if err := c.checkChildrenAreValid(ctx, after.snapshot, createdAt); err != nil {
+		if err := c.checkChildrenAreValid(ctx, after, createdAt); err != nil {
 			return result, err
 		}
 	}

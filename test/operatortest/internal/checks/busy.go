@@ -1,0 +1,93 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package checks
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
+)
+
+const (
+	// maxBusyTime is how long CheckSpecs goes on while other objects keep the operator busy. Each
+	// variant then takes several seconds, so 200 would exceed go test's default timeout.
+	maxBusyTime = 3 * time.Minute
+
+	// timeToFinish is what such a check leaves of go test's timeout, for restoring the sample and
+	// for the rest of the test.
+	timeToFinish = 2 * time.Minute
+)
+
+// countOtherObjects returns how many objects of its kind exist beside the sample.
+func (c *specCheck) countOtherObjects(ctx context.Context) int {
+	var all unstructured.UnstructuredList
+	all.SetGroupVersionKind(c.Object.GroupVersion().WithKind(c.Object.Kind + "List"))
+
+	// One object that cannot be converted fails the list, but need not fail the check.
+	if err := c.Running.WithOperator(func() error { return c.Client.List(ctx, &all) }); err != nil {
+		c.report.notef("CheckSpecs assumes that the object is the only one of its kind: %v", err)
+	}
+	return max(len(all.Items)-1, 0)
+}
+
+// checkCanGoOn is for an operator that was never idle, both with the sample's spec and in the
+// reaction to a variant. It returns errNeverIdle with the likely cause, or nil if the operator only
+// seems to poll other objects.
+func (c *specCheck) checkCanGoOn(withVariant reaction) error {
+	if loop, found := c.loggedLoop(); found {
+		advice := describeLoop(loop)
+		if strings.Contains(loop.Remedy, "RequeueAfter") {
+			advice += " " + busyAdvice // the log does not say why the reconciler asks to run again
+		}
+		return fmt.Errorf("%w. %s", errNeverIdle, advice)
+	}
+	if c.otherObjects == 0 {
+		return fmt.Errorf("%w. %s", errNeverIdle, busyAdvice)
+	}
+
+	hasTime := time.Since(c.beganAt) < maxBusyTime && deadline.Limit(timeToFinish) == timeToFinish
+	if hasTime && withVariant.hadTurn {
+		return nil
+	}
+	return fmt.Errorf("%w. %s If it polls the other objects of this kind, call CheckSpecs before you create them",
+		errNeverIdle, busyAdvice)
+}
+
+// warnOfLoop reports a loop of the sample that has not stopped the check. Two writers that take
+// turns can each be idle half of the time.
+func (c *specCheck) warnOfLoop() {
+	if loop, found := c.loggedLoop(); found && c.isOfSample(loop) && !c.sample.becameQuiet {
+		c.report.warnf("is reconciled again and again. %s", describeLoop(loop))
+	}
+}
+
+// loggedLoop returns the first loop that the operator has logged for the sample, or else for any
+// object. An operator logs each cause only once, even if it affects many objects.
+func (c *specCheck) loggedLoop() (loop operatorlog.Loop, found bool) {
+	loops := c.Running.Loops()
+	if len(loops) == 0 {
+		return operatorlog.Loop{}, false
+	}
+
+	for _, loop := range loops {
+		if c.isOfSample(loop) {
+			return loop, true
+		}
+	}
+	return loops[0], true
+}
+
+func (c *specCheck) isOfSample(loop operatorlog.Loop) bool {
+	return loop.Object == strings.TrimPrefix(c.Object.NamespacedName.String(), "/")
+}
+
+func describeLoop(loop operatorlog.Loop) string {
+	return fmt.Sprintf("The operator has logged a loop for %s: %s. Remedy: %s.", loop.Object, loop.Reason, loop.Remedy)
+}
