@@ -26,8 +26,9 @@ var (
 	// equation matches a comparison with == or != that is not one of several alternatives.
 	equation = regexp.MustCompile(`^[^|?]*[=!]=[^|?]*$`)
 
-	// allowsZero matches conditions such as "self <= 10", "self.a >= 0" and "has(self.a)".
-	allowsZero = regexp.MustCompile(`^([\w.]+ ?(<=? ?[\d.]+|>= ?0(\.0)?)|has\([\w.]+\))$`)
+	// allowsZero matches conditions such as "self <= 10", "self.a >= 0" and "has(self.a)". The
+	// number after < needs a digit other than 0, because "self < 0" forbids 0.
+	allowsZero = regexp.MustCompile(`^([\w.]+ ?(<= ?[\d.]+|< ?[0.]*[1-9][\d.]*|>= ?0(\.0)?)|has\([\w.]+\))$`)
 )
 
 // MayForbidZero reports whether a rule on a Boolean or a number may forbid false or 0.

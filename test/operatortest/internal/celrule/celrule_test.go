@@ -19,6 +19,15 @@ func TestRuleOnTheField(t *testing.T) {
 		"self >= 0 && self < 10": false,
 		"self <= 10":             false,
 		"self == oldSelf":        false,
+
+		"self < 0":             true,
+		"self<0.0":             true,
+		"self < .00":           true,
+		"self <= -1":           true,
+		"self < 5 && self < 0": true,
+		"self <= 0":            false,
+		"self < 0.01":          false,
+		"self < 100":           false,
 	} {
 		expect.Equal(t, rule, MayForbidZero(rule), want)
 	}
@@ -30,6 +39,8 @@ func TestRuleOnAnEnclosingObject(t *testing.T) {
 	for rule, want := range map[string]bool{
 		"self.n && size(self.a) > 0":   true,
 		"self.n && self.a || self.b":   false,
+		"self.n < 0":                   true,
+		"!has(self.n) || self.n < 0":   true,
 		"self.n > 0":                   true,
 		"self.n > 0 && self.limit > 0": true,
 		"!has(self.a) || self.a.n":     true,
@@ -54,6 +65,7 @@ func TestRuleOnANestedField(t *testing.T) {
 		want       bool
 	}{
 		{name: "two conditions for each item", rule: "self.a.all(i, i.n > 0 && i.name != '')", want: true},
+		{name: "negative in each item", rule: "self.a.all(i, i.n < 0)", want: true},
 		{name: "map", rule: "self.a.all(k, self.a[k].n > 0)", want: true},
 		{name: "key and value", rule: "self.a.all(k, v, v.n > 0)", want: true},
 		{name: "nested lists", rule: "self.all(i, i.a.all(j, j.n > 0))", want: true},

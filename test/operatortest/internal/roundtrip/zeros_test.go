@@ -181,6 +181,35 @@ func TestOtherZerosAreNotReported(t *testing.T) {
 	}
 }
 
+// The conversion gets a 0 only if the upper bounds of both versions allow it.
+func TestUpperBoundMayForbidZero(t *testing.T) {
+	for bound, wantTried := range map[string]bool{
+		"maximum: -1":                                  false,
+		"maximum: -0.5":                                false,
+		"maximum: 0, exclusiveMaximum: true":           false,
+		"x-kubernetes-validations: [{rule: self < 0}]": false,
+
+		"maximum: 0":                                    true,
+		"maximum: 1, exclusiveMaximum: true":            true,
+		"x-kubernetes-validations: [{rule: self <= 0}]": true,
+	} {
+		tried := false
+		test := zeroCase{
+			fields:      "retries: {type: number, " + bound + "}",
+			otherFields: retries,
+			convert: func(object map[string]any, _ string) error {
+				tried = tried || isZero(object["retries"])
+				return nil
+			},
+		}
+
+		_, err := test.changedZeros(t)
+
+		harness.Must(t, err)
+		expect.Equal(t, "0 is tried with "+bound, tried, wantTried)
+	}
+}
+
 // A webhook that does not answer has not rejected the value, so the check must not pass.
 func TestFailedRequestIsNoRejection(t *testing.T) {
 	test := zeroCase{fields: purge, convert: func(map[string]any, string) error { return io.EOF }}
