@@ -28,7 +28,7 @@ func migrateCommand() *cobra.Command {
 
 The command updates go.mod, go.sum, vendor and the go line of go.work, and upgrades all
 Kubernetes modules together. Then it compiles the operator. Your code is not changed. For
-controller-runtime v0.22 and later, the command lists each place that you need to edit.
+controller-runtime v0.20 and later, the command lists each place that you need to edit.
 The exit status is 1 until the operator builds.`,
 		Example:           "  wherry migrate .\n  wherry migrate . --undo",
 		Args:              cobra.MaximumNArgs(1),

@@ -35,6 +35,7 @@ type Inspection struct {
 	usesEnvtest bool
 	wrapsLock   bool // a file imports lockAdapter
 	toolchains  []toolchain
+	types       []Type
 }
 
 // A toolchain is a place that selects a minor version of Go, such as 1.25.

@@ -71,6 +71,32 @@ func main() {
 	}
 }
 
+// A call that already has the new arguments needs no edit, even while other code does not compile.
+func TestChangedArguments(t *testing.T) {
+	const header = `package x; import (
+		"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+		"sigs.k8s.io/controller-runtime/pkg/controller"
+		logf "sigs.k8s.io/controller-runtime/pkg/log"
+	); var _ = `
+	for call, want := range map[string]string{
+		"controller.NewUnmanaged(name, mgr, options)":             "x.go:5: remove the argument mgr",
+		"controller.NewTypedUnmanaged[key](name, r.mgr, options)": "x.go:5: remove the argument r.mgr",
+		"logf.NewKubeAPIWarningLogger(logger, options)":           "x.go:5: remove the first argument",
+		"apiutil.RESTClientForGVK(kind, true, config, codecs, c)": "x.go:5: pass true twice",
+
+		"controller.NewUnmanaged(name, options)":                        "",
+		"other.NewUnmanaged(name, mgr, options)":                        "",
+		"logf.NewKubeAPIWarningLogger(options)":                         "",
+		"apiutil.RESTClientForGVK(kind, true, true, config, codecs, c)": "",
+	} {
+		t.Run(call, func(t *testing.T) {
+			edits := inspectFiles(t, files{"x.go": header + call}, forRelease).Edits
+
+			wantPrefix(t, strings.Join(edits, "\n"), want)
+		})
+	}
+}
+
 // Project reports test and build setup that a migration affects, but not lines that only look like it.
 func TestFindingsAroundTheCode(t *testing.T) {
 	t.Setenv("KUBEBUILDER_ASSETS", "")

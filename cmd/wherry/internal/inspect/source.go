@@ -48,10 +48,12 @@ type sourceFile struct {
 // checkGoFile inspects one Go file. It skips a file with syntax errors, which the compiler reports.
 func (in *Inspection) checkGoFile(name string, text []byte) {
 	f := &sourceFile{Inspection: in, fset: token.NewFileSet(), packages: map[string]string{}}
-	file, err := parser.ParseFile(f.fset, name, text, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(f.fset, name, text, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		return
 	}
+
+	f.addTypes(path.Dir(name), file)
 
 	for _, spec := range file.Imports {
 		in.usesEnvtest = in.usesEnvtest || strings.Trim(spec.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
@@ -92,6 +94,7 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 		case *ast.CompositeLit:
 			f.checkLiteral(node)
 		case *ast.CallExpr:
+			f.checkArguments(node)
 			f.checkCall(node, parents)
 		}
 		return true
@@ -152,6 +155,33 @@ func (f *sourceFile) checkField(name ast.Expr) {
 			"DownloadBinaryAssets has no effect: tests start Wherry's API server. For another version of Kubernetes, set KUBEBUILDER_ASSETS")
 	case "BinaryAssetsDirectory":
 		f.addFinding(name, "BinaryAssetsDirectory: "+stockServer)
+	}
+}
+
+// checkArguments reports calls of functions whose parameters have changed in controller-runtime
+// v0.21 or v0.22. The number of arguments tells the old form from the new one.
+func (f *sourceFile) checkArguments(c *ast.CallExpr) {
+	callee := c.Fun
+	if generic, ok := callee.(*ast.IndexExpr); ok {
+		callee = generic.X
+	}
+
+	switch f.qualified(callee) {
+	case "controller.NewUnmanaged", "controller.NewTypedUnmanaged":
+		if len(c.Args) == 3 {
+			f.addEdit(c, fmt.Sprintf("remove the argument %s. To keep its logger and its defaults for controllers, "+
+				"first call DefaultFromConfig(%[1]s.GetControllerOptions()) on the options", types.ExprString(c.Args[1])))
+		}
+	case "log.NewKubeAPIWarningLogger":
+		if len(c.Args) == 2 {
+			f.addEdit(c, "remove the first argument of NewKubeAPIWarningLogger, which now takes the logger from each request's context")
+		}
+	case "apiutil.RESTClientForGVK":
+		if len(c.Args) == 5 {
+			// The old function turned protobuf off exactly for unstructured objects.
+			f.addEdit(c, fmt.Sprintf("pass %s twice to RESTClientForGVK: as forceDisableProtoBuf and as isUnstructured",
+				types.ExprString(c.Args[1])))
+		}
 	}
 }
 

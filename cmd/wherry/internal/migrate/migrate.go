@@ -69,12 +69,13 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	if diagnostics == "" {
 		p.say("It builds.%s", code.EnvtestAdvice())
 		p.printTodo(slices.Concat(p.todo, code.Findings))
+		p.printSilentChanges(runtimeVersion)
 		p.printNextSteps(ctx, to)
 		return nil
 	}
 
 	p.say("It does not build yet:\n\n%s", diagnostics)
-	p.printTodo(slices.Concat(editsSince(runtimeVersion), code.Edits, explain(diagnostics, p.mod), p.todo, code.Findings))
+	p.printTodo(slices.Concat(editsSince(runtimeVersion), code.Edits, explain(diagnostics, p.mod, code), p.todo, code.Findings))
 	return errors.New("the operator does not build yet: fix the errors above, then repeat this command")
 }
 

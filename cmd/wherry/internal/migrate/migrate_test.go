@@ -214,15 +214,17 @@ func TestGoThatIsTooOld(t *testing.T) {
 	wantCount(t, output, "too old", 4)
 }
 
-// General advice is given only for versions of controller-runtime outside v0.22 to v0.25.
+// General advice is given only for versions of controller-runtime outside v0.20 to v0.25.
 func TestEditsSince(t *testing.T) {
 	for version, wantLines := range map[string]int{
 		"v0.26.0": 1, // remove newer APIs
 		"v0.25.1": 0,
 		"v0.24.1": 0,
 		"v0.22.0": 0,
-		"v0.21.0": 1, // read the release notes
-		"v0.15.0": 3, // also change manager options and webhooks
+		"v0.21.0": 0,
+		"v0.20.0": 0,
+		"v0.19.7": 2, // read the release notes, and change webhooks
+		"v0.15.0": 3, // also change manager options
 	} {
 		if got := editsSince(version); len(got) != wantLines {
 			t.Errorf("editsSince(%s) = %q, want %d lines", version, got, wantLines)

@@ -93,7 +93,12 @@ func (u *upgrade) buildAdded(ctx context.Context) error {
 		return fmt.Errorf("added, but not compiled: %w", context.Cause(ctx))
 	}
 
-	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), inspect.OldToolchains(u.dir, u.mod))
+	code, err := inspect.Project(u.dir, false)
+	if err != nil {
+		return err
+	}
+
+	todo := slices.Concat(explain(diagnostics, u.mod, code), u.todo, u.workspace.overrides(), code.OldToolchains(u.mod))
 	if diagnostics != "" {
 		u.say("It does not build yet:\n\n%s", diagnostics)
 		u.printTodo(todo)

@@ -294,7 +294,7 @@ func (u *upgrade) build(ctx context.Context) error {
 		return fmt.Errorf("upgraded, but not checked: %w", err)
 	}
 
-	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), code.OldToolchains(u.mod))
+	todo := slices.Concat(explain(diagnostics, u.mod, code), u.todo, u.workspace.overrides(), code.OldToolchains(u.mod))
 	if diagnostics == "" {
 		u.say("It builds. Run your tests next.")
 		u.printTodo(todo)
