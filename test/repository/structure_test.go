@@ -26,7 +26,8 @@ const module = "github.com/wherry-dev/wherry"
 // layers are the top-level folders, lowest first. A package imports only packages in its own folder or in lower layers.
 var layers = []string{"client", "cache", "cluster", "webhook", "manager", "controller"}
 
-// isLeaf reports whether a package may be imported from every layer. A leaf imports only client/log.
+// isLeaf reports whether a package may be imported from every layer. A leaf imports only client/log,
+// and the constants in internal/testcontract.
 func isLeaf(rel string) bool {
 	return rel == "manager/metrics" || rel == "manager/healthz" || within(rel, "internal")
 }
@@ -147,8 +148,8 @@ func importError(from, to string) string {
 	case withinAny(from, testPackages):
 		return ""
 	case isLeaf(from):
-		if to != "client/log" {
-			return "is not client/log, the only allowed import"
+		if to != "client/log" && to != "internal/testcontract" {
+			return "is neither client/log nor internal/testcontract, the only allowed imports"
 		}
 		return ""
 	case isLeaf(to) || layerOf(from) == -1:
