@@ -199,8 +199,8 @@ var greeterRow = row{
 		`{kind: ConfigMap, metadata: {name: empty}}`,
 		`{kind: ConfigMap, metadata: {name: frozen}, immutable: true, data: {name: ice}}`,
 	},
+	// TestOwnership in examples/greeter covers further edits.
 	insteadOfUsual: testsBySituation{edit: expectEditsUndone("ConfigMap", "one", `{"data":{"greeting":null}}`)},
-	afterUsual:     testsBySituation{edit: coveredIn("examples/greeter/owner_test.go", "func TestOwnership(")},
 }
 
 // The service example only logs failed pods. The annotation makes a pod fail.
@@ -236,7 +236,7 @@ var tracingRow = row{
 
 	insteadOfUsual: testsBySituation{
 		workers:   namespacesShareNothing,
-		edit:      coveredIn("examples/tracing/main.go", "It never changes one that exists."),
+		edit:      tracingKeepsEdits,
 		malformed: cannotOccur("it uses only the name of a namespace"),
 	},
 }

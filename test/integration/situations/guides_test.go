@@ -27,17 +27,11 @@ const (
 		spec: {image: example.com/blog}}`
 )
 
-var (
-	// onceKeepsEdits cites the documented limit of children that are written only once.
-	onceKeepsEdits = coveredIn("docs/data.md",
-		"`Once` does not repair a Secret that somebody has edited or emptied")
-
-	// siteStorage are the children that hold the data of a Site.
-	siteStorage = []child{
-		{kind: "Secret", prefix: "$name-password", isRetained: true, keepsEdits: true},
-		{kind: "PersistentVolumeClaim", prefix: "$name-data", isRetained: true, keepsEdits: true},
-	}
-)
+// siteStorage are the children that hold the data of a Site.
+var siteStorage = []child{
+	{kind: "Secret", prefix: "$name-password", isRetained: true, keepsEdits: true},
+	{kind: "PersistentVolumeClaim", prefix: "$name-data", isRetained: true, keepsEdits: true},
+}
 
 // guideRows describes the reconcilers of the guides for TestSituations. A row has three parts:
 //
@@ -116,6 +110,8 @@ var dataRow = row{
 }
 
 // SyncWithBackup runs a Job that backs up a Site's PVC when the Site is deleted.
+// TestGuideLastBackup and TestGuideLastBackupThatFailsKeepsTheSite in integration/cluster check
+// the backup itself.
 var lastBackupRow = row{
 	name:    "last-backup",
 	sources: []string{"test/internal/guides/backup.go"},
@@ -127,11 +123,8 @@ var lastBackupRow = row{
 
 	malformed: []string{siteWithLongName},
 	afterUsual: testsBySituation{
-		foreground: coveredIn("test/integration/cluster/argocd_test.go", "func TestGuideLastBackup("),
 		// The deletion only ends if the namespace also accepts the pod of the backup.
 		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
-		malformed: coveredIn("test/integration/cluster/argocd_test.go",
-			"func TestGuideLastBackupThatFailsKeepsTheSite("),
 	},
 }
 

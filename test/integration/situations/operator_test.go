@@ -137,31 +137,47 @@ func buildWithTestOptions(dir string) func(*testing.T) string {
 			t.Fatalf("%s/main.go no longer has ctrl.Options{}", dir)
 		}
 
-		// An overlay makes the compiler read the edited copy, so the repository stays unchanged.
-		temp := t.TempDir()
-		editedMain := writeFile(t, temp, "main.go", before+options+after)
-		overlay, err := json.Marshal(map[string]map[string]string{"Replace": {"main.go": editedMain}})
-		harness.Must(t, err)
-		return goBuild(t, dir, "-overlay", writeFile(t, temp, "overlay.json", string(overlay)))
+		overlay := writeOverlay(t, map[string]string{"main.go": before + options + after})
+		return goBuild(t, dir, "-overlay", overlay)
 	}
 }
 
-// buildTutorial builds the reconciler from the code blocks of docs/tutorial.md. testdata has the
-// files that a project would generate.
+// writeOverlay returns a value for the go command's flag -overlay. The compiler then reads the
+// given content for each file name, and the repository stays unchanged.
+func writeOverlay(t *testing.T, files map[string]string) (path string) {
+	t.Helper()
+	temp := t.TempDir()
+	paths := map[string]string{}
+	for name, content := range files {
+		paths[name] = writeFile(t, temp, name, content)
+	}
+
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": paths})
+	harness.Must(t, err)
+	return writeFile(t, temp, "overlay.json", string(overlay))
+}
+
+// tutorialDir has the files that the project of docs/tutorial.md would generate.
+const tutorialDir = "test/integration/situations/testdata/tutorial"
+
+// buildTutorial builds the reconciler from the code blocks of docs/tutorial.md.
 func buildTutorial(t *testing.T) string {
-	const testdata = "test/integration/situations/testdata/tutorial"
+	return goBuild(t, tutorialDir, "-overlay", writeOverlay(t, tutorialFiles(t)))
+}
+
+// tutorialFiles returns the code blocks of docs/tutorial.md as files for tutorialDir.
+func tutorialFiles(t *testing.T) map[string]string {
 	relocate := strings.NewReplacer(
 		"package controller", "package main",
-		"example.com/workers/api", "github.com/wherry-dev/wherry/"+testdata,
+		"example.com/workers/api", "github.com/wherry-dev/wherry/"+tutorialDir,
 	)
 
-	temp := t.TempDir()
-	files := []string{writeFile(t, temp, "main.go", readFile(t, testdata+"/main.go"))}
+	files := map[string]string{}
 	for _, name := range []string{"workerpool_children.go", "workerpool_controller.go"} {
 		code := codeBlock(t, "docs/tutorial.md", "go file=internal/controller/"+name)
-		files = append(files, writeFile(t, temp, name, relocate.Replace(code)))
+		files[name] = relocate.Replace(code)
 	}
-	return goBuild(t, "test", files...)
+	return files
 }
 
 func writeFile(t *testing.T, dir, name, content string) (path string) {

@@ -41,6 +41,7 @@ var patternRows = []row{
 }
 
 // A Backup runs a Job every midnight, and records the last run that has succeeded.
+// After a restore it does not own its earlier Jobs, and so never deletes them.
 var scheduleRow = row{
 	name:    "schedule",
 	sources: []string{"examples/patterns/backup.go"},
@@ -63,10 +64,6 @@ var scheduleRow = row{
 	},
 	insteadOfUsual: testsBySituation{
 		edit: coveredIn("test/integration/patterns/backup_test.go", "func TestDeletedJobsDoNotRunAgain("),
-	},
-	afterUsual: testsBySituation{
-		restore: coveredIn("docs/scheduled-work.md",
-			"a restored Backup does not delete the Jobs from before the restore"),
 	},
 }
 
@@ -121,7 +118,7 @@ var workflowRow = row{
 	},
 	insteadOfUsual: testsBySituation{
 		workers: twoRestartsOfOneStatefulSet,
-		restore: coveredIn("docs/workflows.md", "Leave workflows out of your backups"),
+		restore: restoredRestartRunsAgain,
 		edit: coveredIn("test/integration/patterns/restart_test.go",
 			"func TestDeletedJobRunsAgainOnlyAfterItsPod("),
 	},
@@ -146,14 +143,14 @@ var agentRow = row{
 	},
 	checkCleanedUp: func(f *fixture, name string) error { return checkTracedPods(f, name, 0) },
 
-	malformed: []string{`{kind: Trace, metadata: {name: invalid-label}, spec: {app: "a, b"}}`},
-	insteadOfUsual: testsBySituation{
-		edit: coveredIn("docs/node-agents.md", "An agent does not notice an edit of its entry"),
-	},
+	malformed:      []string{`{kind: Trace, metadata: {name: invalid-label}, spec: {app: "a, b"}}`},
+	insteadOfUsual: testsBySituation{edit: agentRepairsItsEntryLater},
 }
 
 // The gateway combines all Routes into one routing table, with their certificates. This row leaves
 // Secrets uncached, where more can fail. test/integration/patterns caches them.
+//
+// The restore has only one Route. Of two for the same host, the one that is restored first wins.
 var gatewayRow = row{
 	name:    "gateway",
 	sources: []string{"examples/patterns/gateway.go", "examples/patterns/route.go"},
@@ -170,9 +167,6 @@ var gatewayRow = row{
 	insteadOfUsual: testsBySituation{
 		workers: twoRoutesForOneHost,
 		edit:    expectEditsUndone("Route", "one", `{"status":null}`),
-	},
-	afterUsual: testsBySituation{
-		restore: coveredIn("docs/many-to-one.md", "the Route that is restored first gets the host"),
 	},
 }
 
@@ -234,14 +228,12 @@ var remoteRow = row{
 	prerequisites:  []string{`{kind: Secret, metadata: {name: spoke}, stringData: {kubeconfig: $kubeconfig}}`},
 	objectFromPage: "docs/other-clusters.md",
 	children: []child{
+		// remote.go says what happens if somebody removes the anchor's label.
 		{kind: "ConfigMap", prefix: "$name-anchor", keepsEdits: true},
 		{kind: "Deployment", prefix: "$name"},
 	},
 
 	malformed: malformedRemoteApps(),
-	afterUsual: testsBySituation{
-		edit: coveredIn("examples/patterns/remote.go", "If somebody removes the anchor's label"),
-	},
 }
 
 // A restored token must be rotated when it is due, and stay available as the previous one.

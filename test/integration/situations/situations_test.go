@@ -65,10 +65,30 @@ func twoObjectsAtOnce(f *fixture) {
 // again, without replacing them or changing their data.
 func restoreFromBackup(f *fixture) {
 	f.deploy()
+
+	backup, restored := f.loseAndRestore()
+
+	f.awaitWorking("one")
+	for i, saved := range backup {
+		f.eventually(describe(saved)+" is taken back as it was", func() error {
+			now := f.mustRead(saved)
+			wantsOwner := metav1.GetControllerOf(saved) != nil && !f.ruleFor("one", saved).staysUnowned
+			if err := checkEqual("has an owner", metav1.GetControllerOf(now) != nil, wantsOwner); err != nil {
+				return err
+			}
+			f.must(checkEqual("the UID of "+describe(saved), now.GetUID(), restored[i].GetUID()))
+			return checkEqual("the data", now.Object["data"], saved.Object["data"])
+		})
+	}
+}
+
+// loseAndRestore deletes the namespace while the operator is down, and restores it from a backup.
+// It returns the saved objects and their restored copies, in the same order.
+func (f *fixture) loseAndRestore() (backup, restored []*object) {
 	f.stopOperator()
 
 	// Back up the namespace.
-	backup := f.childrenOf("one")
+	backup = f.childrenOf("one")
 	for _, obj := range f.created {
 		if obj.GetNamespace() == f.namespace {
 			backup = append(backup, f.mustRead(obj))
@@ -83,26 +103,13 @@ func restoreFromBackup(f *fixture) {
 
 	// Restore it.
 	f.must(f.live.Create(f.Context(), f.namespaceObject()))
-	var restored []*object
 	for _, saved := range backup {
 		obj := asRestored(saved)
 		f.must(f.live.Create(f.Context(), obj))
 		restored = append(restored, obj)
 	}
 	f.startOperator()
-
-	f.awaitWorking("one")
-	for i, saved := range backup {
-		f.eventually(describe(saved)+" is taken back as it was", func() error {
-			now := f.mustRead(saved)
-			wantsOwner := metav1.GetControllerOf(saved) != nil && !f.ruleFor("one", saved).staysUnowned
-			if err := checkEqual("has an owner", metav1.GetControllerOf(now) != nil, wantsOwner); err != nil {
-				return err
-			}
-			f.must(checkEqual("the UID of "+describe(saved), now.GetUID(), restored[i].GetUID()))
-			return checkEqual("the data", now.Object["data"], saved.Object["data"])
-		})
-	}
+	return backup, restored
 }
 
 // asRestored returns what a backup tool creates: no UID, owner, status or allocated value.

@@ -111,14 +111,14 @@ func (r row) run(t *testing.T) {
 	}
 }
 
-// coveredIn returns a stand-in for a test: another test covers the situation, or a guide states it
-// as a limit. It fails if that file no longer contains the text.
-func coveredIn(file, text string) func(*fixture) {
+// coveredIn returns a test that skips a situation which a test in another file runs. It fails if
+// that file no longer has the test's name.
+func coveredIn(file, name string) func(*fixture) {
 	return func(f *fixture) {
-		if !strings.Contains(readFile(f.T, file), text) {
-			f.Errorf("%s no longer has %q", file, text)
+		if !strings.Contains(readFile(f.T, file), name) {
+			f.Fatalf("%s no longer has %q", file, name)
 		}
-		f.Logf("see %s: %s", file, text)
+		f.Skipf("see %s: %s", file, name)
 	}
 }
 

@@ -1,0 +1,15 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package guides
+
+import (
+	"testing"
+
+	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
+)
+
+func TestAddedLabel(t *testing.T) {
+	site := &v1alpha1.Site{}
+	checkSelectorsStay(t, deployment(site), service(site))
+}
