@@ -17,23 +17,24 @@ var (
 	declaredTest = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9]+)\(\w+ \*testing\.[TF]\)`)
 )
 
-// TestDesignsNameTests checks that the tests named in DESIGN.md files exist.
+// TestDesignsNameTests checks that the tests named in ARCHITECTURE.md and in DESIGN.md files exist.
 func TestDesignsNameTests(t *testing.T) {
-	named, declared := map[string][]string{}, map[string]bool{} // named is by path of the DESIGN.md
+	named, declared := map[string][]string{}, map[string]bool{} // named is by path of the page
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		isPage := filepath.Base(path) == "DESIGN.md" || path == "ARCHITECTURE.md"
 		switch {
 		case err != nil:
 			return err
 		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != "." || d.Name() == "bin"):
 			return fs.SkipDir
-		case d.Name() != "DESIGN.md" && !strings.HasSuffix(path, "_test.go"):
+		case !isPage && !strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		if d.Name() == "DESIGN.md" {
+		if isPage {
 			for _, m := range namedTest.FindAllSubmatch(text, -1) {
 				named[path] = append(named[path], string(m[1]))
 			}
@@ -54,6 +55,7 @@ func TestDesignsNameTests(t *testing.T) {
 			}
 		}
 	}
+	checkFoundAtLeast(t, "test names in ARCHITECTURE.md", len(named["ARCHITECTURE.md"]), 1)
 	for _, layer := range layers {
 		if len(named[filepath.Join(layer, "DESIGN.md")]) == 0 {
 			t.Errorf("found no test name in %s/DESIGN.md", layer)
