@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -243,7 +244,12 @@ webhooks:
 // installWebhook serves a mutating webhook for one operation on a core resource in the test's
 // namespace. The API server starts to call it a moment later.
 func (f *fixture) installWebhook(operation, resource string, handler admission.HandlerFunc) {
-	server := httptest.NewTLSServer(&admission.Webhook{Handler: handler})
+	f.installWebhookServer(operation, resource, &admission.Webhook{Handler: handler})
+}
+
+// installWebhookServer is installWebhook for a handler that need not follow the protocol.
+func (f *fixture) installWebhookServer(operation, resource string, handler http.Handler) {
+	server := httptest.NewTLSServer(handler)
 	f.Cleanup(server.Close)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 
