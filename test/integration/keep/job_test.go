@@ -17,7 +17,7 @@ import (
 )
 
 // restoreOnce runs a Job that must never be repeated. It records the completion in the owner's
-// status, because someone may delete the finished Job. docs/children.md links to this recipe.
+// status, because someone may delete the finished Job. docs/stages.md links to this recipe.
 func restoreOnce(ctx context.Context, c client.Client, site *Site) error {
 	if meta.IsStatusConditionTrue(site.Status.Conditions, "Restored") {
 		return nil

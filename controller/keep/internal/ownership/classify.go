@@ -14,13 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 // These names are stored in clusters, as are the hashes in the labels, so neither may change.
 const (
 	// SetLabel is used to list a set: the children of one owner and FieldOwner. It does not prove
 	// ownership, because other controllers copy labels.
-	SetLabel = "wherry.dev/children"
+	SetLabel = testcontract.ChildrenLabel
 
 	// OwnerLabel identifies the owner of a child that has no controller reference.
 	OwnerLabel = "wherry.dev/owner"
