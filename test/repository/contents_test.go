@@ -38,6 +38,22 @@ func TestContentsListEachPageOnce(t *testing.T) {
 	}
 }
 
+// The manual has no sidebar, so a reader who lands on a guide needs a link to the others.
+func TestGuidesLinkBackToTheContents(t *testing.T) {
+	const want = "[All guides](README.md)"
+	for _, page := range pages(t) {
+		if filepath.Dir(page) != "docs" || filepath.Base(page) == "README.md" {
+			continue
+		}
+
+		_, belowTitle, _ := strings.Cut(readText(t, page), "\n\n")
+		got, _, _ := strings.Cut(belowTitle, "\n")
+		if got != want {
+			t.Errorf("%s: the line below the title is %q, want %q", page, got, want)
+		}
+	}
+}
+
 var (
 	contentsLine   = regexp.MustCompile(`(?m)^Contents: .+$`)
 	sectionHeading = regexp.MustCompile(`(?m)^## (.+)$`)
