@@ -5,18 +5,24 @@ package metrics
 
 import "slices"
 
-// The metrics that Parse reads. Their names are those of controller-runtime.
+// The metrics that Parse reads. Their names are part of the public API.
 const (
 	reconciles      = "controller_runtime_reconcile_total"
 	reconcileErrors = "controller_runtime_reconcile_errors_total"
 	workers         = "controller_runtime_max_concurrent_reconciles"
 	activeWorkers   = "controller_runtime_active_workers"
 	queueDepth      = "workqueue_depth"
+
+	reconcilerPanics = "controller_runtime_reconcile_panics_total"
+	webhookPanics    = "controller_runtime_webhook_panics_total"
+	converterPanics  = "controller_runtime_conversion_webhook_panics_total"
+	containedFaults  = "wherry_contained_faults_total"
 )
 
 // A Scrape is the result of reading the metrics once.
 type Scrape struct {
 	Activity Activity
+	Panics   Panics
 	// NotStarted has the sorted names of the controllers that have no workers yet, because they are
 	// waiting for leadership or for their caches.
 	NotStarted []string
@@ -40,12 +46,13 @@ type Activity struct {
 
 // Parse reads metrics in Prometheus' text format.
 func Parse(text []byte) (Scrape, error) {
-	all, err := parseSamples(text, reconciles, reconcileErrors, workers, activeWorkers, queueDepth)
+	all, err := parseSamples(text, reconciles, reconcileErrors, workers, activeWorkers, queueDepth,
+		reconcilerPanics, webhookPanics, converterPanics, containedFaults)
 	if err != nil {
 		return Scrape{}, err
 	}
 
-	scrape := Scrape{Activity: activityIn(all)}
+	scrape := Scrape{Activity: activityIn(all), Panics: panicsIn(all)}
 	for controller, count := range all.byController(workers) {
 		if count == 0 {
 			scrape.NotStarted = append(scrape.NotStarted, controller)

@@ -44,3 +44,20 @@ func TestMalformedValueIsAnError(t *testing.T) {
 
 	expect.Contains(t, "error", fmt.Sprint(err), "many")
 }
+
+// Each counter of panics is read. A fault that is no panic does not count.
+func TestPanics(t *testing.T) {
+	for line, want := range map[string]Panics{
+		`controller_runtime_reconcile_panics_total{controller="a"} 2`: {Reconcilers: 2},
+		`controller_runtime_webhook_panics_total 3`:                   {Webhooks: 3},
+		`controller_runtime_conversion_webhook_panics_total 1`:        {Elsewhere: true},
+		`controller_runtime_conversion_webhook_panics_total 0`:        {},
+		`wherry_contained_faults_total{fault="predicate_panic"} 1`:    {Elsewhere: true},
+		`wherry_contained_faults_total{fault="negative_requeue"} 1`:   {},
+	} {
+		got, err := Parse([]byte(line + "\n"))
+
+		expect.ErrorIs(t, line, err, nil)
+		expect.Equal(t, line, got.Panics, want)
+	}
+}

@@ -53,3 +53,12 @@ func (s samples) byController(name string) map[string]int {
 	}
 	return sums
 }
+
+// sum adds up all series of a metric.
+func (s samples) sum(name string) int {
+	total := 0
+	for _, sample := range s[name] {
+		total += int(sample.Value)
+	}
+	return total
+}

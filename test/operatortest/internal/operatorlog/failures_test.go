@@ -5,6 +5,7 @@ package operatorlog
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/go-logr/logr"
@@ -47,5 +48,19 @@ func TestLatestReconcileError(t *testing.T) {
 		logger.Error(errors.New("another error"), "Could not renew the lease")
 
 		expect.Equal(t, format, log.LatestError().Text, `Secret "a" not found`)
+	}
+}
+
+// klog prints an error with several lines as a block. A line that only looks like the start of one
+// must not swallow the next entry.
+func TestErrorWithSeveralLines(t *testing.T) {
+	const text = "first\n\tsecond"
+	for format, newLogger := range loggers {
+		output := newLog(t, Options{}).NewProcess()
+
+		_, _ = fmt.Fprintln(output, "operator=<")
+		newLogger(output).Error(errors.New(text), "Reconciler error", "controllerKind", "Site", "name", "a")
+
+		expect.Equal(t, format, output.FailuresOf("Site", types.NamespacedName{Name: "a"}), Failures{Count: 1, Latest: text})
 	}
 }

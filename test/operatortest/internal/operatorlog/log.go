@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 )
@@ -34,14 +35,14 @@ type Log struct {
 	firstPanic  error  // of a reconciler
 	latestPanic *Panic // of a reconciler or an admission webhook
 
-	// valueByPlace has the first panic at each place outside a reconciler. A webhook may panic at
+	// warningByPlace has the first panic at each place outside a reconciler. A webhook may panic at
 	// the same line for each of many requests, and one warning is enough.
-	valueByPlace map[string]string
+	warningByPlace map[string]string
 }
 
 // New returns an empty Log.
 func New(options Options) *Log {
-	return &Log{options: options, valueByPlace: map[string]string{}}
+	return &Log{options: options, warningByPlace: map[string]string{}}
 }
 
 // A Process reads the output of one process of the operator. Only one goroutine may write to it,
@@ -58,12 +59,16 @@ type Process struct {
 	types    []missing.Type // those that TakeTypes has not returned yet
 	failures map[reconciledObject]Failures
 	loops    []Loop
+
+	// logged has the panics that the log has shown, and counted those that NoteCounts has seen.
+	logged, counted metrics.Panics
 }
 
 // NewProcess returns the writer for the output of a new process.
 func (l *Log) NewProcess() *Process {
 	p := &Process{log: l, checkedFields: map[string]bool{}, failures: map[reconciledObject]Failures{}}
-	p.writer = io.MultiWriter(&probeFilter{out: l.options.Out}, process.Lines(p.read))
+	joiner := &blockJoiner{onEntry: p.read}
+	p.writer = io.MultiWriter(&probeFilter{out: l.options.Out}, process.Lines(joiner.addLine))
 	p.incomplete, p.markIncomplete = context.WithCancel(context.Background())
 	return p
 }

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,7 +25,7 @@ const (
 )
 
 // A Panic is a panic in a reconciler or an admission webhook, from which the operator has
-// recovered.
+// recovered. Value and Place are empty if the log does not show the panic.
 type Panic struct {
 	Value   string // such as "panic: assignment to entry in nil map"
 	Place   string // the file and line, in the project's own code if possible
@@ -46,6 +47,13 @@ func (p *Panic) Unwrap() error {
 	return p.firstReconciler
 }
 
+func (p *Panic) warning() string {
+	if p.Place == "" {
+		return "warning: " + p.Message + "\n"
+	}
+	return fmt.Sprintf("%s: warning: the operator has recovered from %q. go test -v shows the stack trace.\n", p.Place, p.Value)
+}
+
 // LatestPanic returns the latest panic of a reconciler or an admission webhook, or nil. Each panic
 // has its own pointer, so a caller can compare two results to learn whether there is a new one.
 func (l *Log) LatestPanic() *Panic {
@@ -58,14 +66,7 @@ func (l *Log) LatestPanic() *Panic {
 func (l *Log) PanicWarnings() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-
-	var lines []string
-	for place, value := range l.valueByPlace {
-		line := fmt.Sprintf("%s: warning: the operator has recovered from %q. go test -v shows the stack trace.\n", place, value)
-		lines = append(lines, line)
-	}
-	slices.Sort(lines)
-	return strings.Join(lines, "")
+	return strings.Join(slices.Sorted(maps.Values(l.warningByPlace)), "")
 }
 
 // FirstPanic returns the first panic of a reconciler, or nil.
@@ -75,16 +76,27 @@ func (l *Log) FirstPanic() error {
 	return l.firstPanic
 }
 
-// notePanic records the panic in e, if it has one.
+// notePanic records the panic in e, if it has one. A panic that NoteCounts has already recorded
+// must not look like a second one.
 func (p *Process) notePanic(e *entry) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
 	switch {
 	case e.contains(testcontract.ReconcilerPanic) && e.contains(testcontract.RecoveredSuffix):
-		p.log.addReconcilerPanic(p.log.panicIn(e, "a reconciler"))
+		p.logged.Reconcilers++
+		if p.logged.Reconcilers > p.counted.Reconcilers {
+			p.log.addReconcilerPanic(p.log.panicIn(e, "a reconciler"))
+		}
 	case !e.contains(panicFrame) || e.stack() == "":
 	// There is no trace, or it is part of some other text, such as an error from another program.
 	case e.contains(testcontract.WebhookPanic):
-		p.log.addWebhookPanic(p.log.panicIn(e, "a webhook"))
+		p.logged.Webhooks++
+		if p.logged.Webhooks > p.counted.Webhooks {
+			p.log.addWebhookPanic(p.log.panicIn(e, "a webhook"))
+		}
 	default:
+		p.logged.Elsewhere = true
 		p.log.addWarning(p.log.panicIn(e, "the operator"))
 	}
 }
@@ -135,7 +147,7 @@ func (l *Log) setLatest(p *Panic) {
 func (l *Log) addWarning(p *Panic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, known := l.valueByPlace[p.Place]; !known {
-		l.valueByPlace[p.Place] = p.Value
+	if _, known := l.warningByPlace[p.Place]; !known {
+		l.warningByPlace[p.Place] = p.warning()
 	}
 }

@@ -59,10 +59,7 @@ func (r *Rehearsal) PanicWarnings() string { return r.log.PanicWarnings() }
 
 // FailuresOf calls [operatorlog.Process.FailuresOf] for the current process.
 func (r *Rehearsal) FailuresOf(kind string, name types.NamespacedName) operatorlog.Failures {
-	// The supervisor replaces r.output when it restarts the operator.
-	r.restarts.mu.RLock()
-	defer r.restarts.mu.RUnlock()
-	return r.output.FailuresOf(kind, name)
+	return r.output.Load().FailuresOf(kind, name)
 }
 
 // LikelyCauses describes what may have made a test fail: the latest error of a reconciler, and the
@@ -78,7 +75,5 @@ func (r *Rehearsal) LikelyCauses() string {
 
 // Loops calls [operatorlog.Process.Loops] for the current process.
 func (r *Rehearsal) Loops() []operatorlog.Loop {
-	r.restarts.mu.RLock()
-	defer r.restarts.mu.RUnlock()
-	return r.output.Loops()
+	return r.output.Load().Loops()
 }

@@ -7,6 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -38,4 +41,25 @@ func TestPanicEndsAWaitOnlyOnRequest(t *testing.T) {
 			expect.Equal(t, name+": Wait timed out", strings.Contains(message, "after 2m"), !failOnPanic)
 		})
 	}
+}
+
+// With FailOnPanic, a panic that only the metrics show ends a wait too.
+func TestUnloggedPanicEndsAWait(t *testing.T) {
+	t.Parallel()
+	operator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintln(w, `controller_runtime_reconcile_panics_total{controller="a"} 1`)
+	}))
+	defer operator.Close()
+	_, port, err := net.SplitHostPort(operator.Listener.Addr().String())
+	harness.Must(t, err)
+	rehearsal := notStarted(t, Options{FailOnPanic: true})
+	rehearsal.ports.metrics = port
+	rehearsal.output.Store(rehearsal.log.NewProcess())
+	rehearsal.superviseOperator()
+	defer func() { harness.Must(t, rehearsal.StopOperator()) }()
+
+	err = rehearsal.WaitInTest(t.Context(), harness.Timeout, func() error { return errors.New("not ready") })
+
+	wantErrorWith(t, err, "a reconciler has panicked")
+	expect.Equal(t, "the wait has timed out", errors.As(err, new(*TimeoutError)), false)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
@@ -27,7 +28,7 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 		if r.operator != nil {
 			// This process lacks a type and may be exiting because of that, so ignore its status.
 			_ = r.operator.Stop(timeout)
-			if err := r.builder.AddTypes(ctx, r.output.TakeTypes()); err != nil {
+			if err := r.builder.AddTypes(ctx, r.output.Load().TakeTypes()); err != nil {
 				return err
 			}
 			if err := r.builder.Build(ctx); err != nil {
@@ -41,12 +42,12 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 
 		// Stop waiting as soon as the log shows a missing type.
 		waitCtx, cancel := context.WithCancel(ctx)
-		unregister := context.AfterFunc(r.output.Incomplete(), cancel)
+		unregister := context.AfterFunc(r.output.Load().Incomplete(), cancel)
 		err := r.waitForOperator(waitCtx)
 		unregister()
 		cancel()
 
-		if r.output.Incomplete().Err() == nil {
+		if r.output.Load().Incomplete().Err() == nil {
 			return err
 		}
 	}
@@ -62,7 +63,9 @@ func (r *Rehearsal) superviseOperator() {
 		for ctx.Err() == nil {
 			select {
 			case <-ctx.Done():
-			case <-r.output.Incomplete().Done():
+			case <-time.After(time.Second):
+				r.pollOperator(ctx)
+			case <-r.output.Load().Incomplete().Done():
 				r.restarts.mu.Lock()
 				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator, because a type is missing from its scheme. "+
 					"Its webhooks are unavailable until then, so retry any write that fails.")
@@ -73,6 +76,13 @@ func (r *Rehearsal) superviseOperator() {
 			}
 		}
 	})
+}
+
+// pollOperator does the supervisor's regular work. It ignores errors, because it runs again soon.
+func (r *Rehearsal) pollOperator(ctx context.Context) {
+	if r.options.FailOnPanic {
+		_ = r.countPanics(ctx)
+	}
 }
 
 // WithOperator calls f while the supervisor is not restarting the operator, so that f can rely on
@@ -134,9 +144,17 @@ func (r *Rehearsal) StopOperator() error {
 
 	ctx, cancel := deadline.WithGrace(context.Background(), 2*timeout)
 	defer cancel()
+
+	// The counters end with the process.
+	if r.healthy.Err() == nil {
+		if err := r.countPanics(ctx); err != nil {
+			_, _ = fmt.Fprintf(r.options.Log, "The operator's metrics could not be checked for panics: %v\n", err)
+		}
+	}
+
 	err := r.operator.Stop(timeout)
 	r.operator = nil
 
 	// Record any missing types that the supervisor did not get to.
-	return errors.Join(err, r.builder.AddTypes(ctx, r.output.TakeTypes()))
+	return errors.Join(err, r.builder.AddTypes(ctx, r.output.Load().TakeTypes()))
 }

@@ -68,6 +68,7 @@ func (r *Rehearsal) poll(ctx context.Context, limit time.Duration, paused func()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-timeLeft.Done():
+			_ = r.countPanics(ctx) // the timeout is the error to report
 			return errors.Join(&TimeoutError{limit, err}, r.log.FirstPanic())
 		}
 	}

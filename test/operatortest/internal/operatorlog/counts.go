@@ -1,0 +1,52 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatorlog
+
+import (
+	"time"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
+)
+
+const (
+	// lineDelay is how long the line of a counted panic may take to arrive. After that, the panic is
+	// reported without its stack trace.
+	lineDelay    = 3 * time.Second
+	pollInterval = 10 * time.Millisecond
+)
+
+// NoteCounts records the panics that the metrics of the process have counted, but its log has not
+// shown. The operator may have no logger, log to a file, or use a format that we cannot read.
+func (p *Process) NoteCounts(counts metrics.Panics) {
+	for waited := time.Duration(0); waited < lineDelay && p.expectsLine(counts); waited += pollInterval {
+		time.Sleep(pollInterval)
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	known := p.logged.Max(p.counted)
+	if counts.Reconcilers > known.Reconcilers {
+		p.log.addReconcilerPanic(unloggedPanic("a reconciler"))
+	}
+	if counts.Webhooks > known.Webhooks {
+		p.log.addWebhookPanic(unloggedPanic("a webhook"))
+	}
+	if counts.Elsewhere && !known.Elsewhere {
+		p.log.addWarning(unloggedPanic("a predicate, an event handler or a converter"))
+	}
+	p.counted = p.counted.Max(counts)
+}
+
+// expectsLine reports whether the log has shown all earlier panics, but not yet all of counts.
+func (p *Process) expectsLine(counts metrics.Panics) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.logged.Covers(p.counted) && !p.logged.Covers(counts)
+}
+
+func unloggedPanic(culprit string) *Panic {
+	return &Panic{Message: culprit + " has panicked, according to the operator's metrics. " +
+		"To see the stack trace here, call ctrl.SetLogger(zap.New()) in main"}
+}
