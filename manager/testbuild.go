@@ -33,7 +33,8 @@ func (o *Options) adaptToTest(config *rest.Config) error {
 	o.Metrics.SecureServing = false
 	o.Metrics.FilterProvider = nil
 
-	// A second manager in the process serves nothing. The first one's metrics cover its controllers.
+	// Until the first manager has stopped, a second one serves nothing. The first one's metrics cover
+	// its controllers.
 	const disabled = "0"
 	o.PprofBindAddress = disabled
 	o.HealthProbeBindAddress = disabled

@@ -56,3 +56,7 @@ func TakePorts() bool {
 	}
 	return os.Setenv(portsTakenVariable, "true") == nil
 }
+
+// ReleasePorts lets the next call of [TakePorts] succeed. Some operators run a manager that only
+// makes a certificate, and create the real one after it has stopped.
+func ReleasePorts() { _ = os.Unsetenv(portsTakenVariable) }

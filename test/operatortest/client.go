@@ -31,11 +31,11 @@ type testClient struct {
 }
 
 func newTestClient(running *rehearsal.Rehearsal, scheme *runtime.Scheme, report *report) (*testClient, error) {
-	primary, err := client.New(running.Config, client.Options{Scheme: scheme})
+	primary, err := client.New(running.Config, client.Options{Scheme: scheme, Log: running.ClientLog()})
 	if err != nil {
 		return nil, err
 	}
-	builtIn, err := client.New(running.Config, client.Options{Mapper: primary.RESTMapper()})
+	builtIn, err := client.New(running.Config, client.Options{Mapper: primary.RESTMapper(), Log: running.ClientLog()})
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 // Event has the fields of an audit.k8s.io/v1 Event that operatortest uses. It is declared here
 // so that projects need not depend on the k8s.io/apiserver module.
 type Event struct {
+	Verb           string
 	RequestURI     string
 	UserAgent      string
 	ObjectRef      struct{ APIGroup, APIVersion, Namespace, Resource, Subresource, Name string }

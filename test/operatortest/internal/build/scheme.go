@@ -15,7 +15,6 @@ import (
 	"sync"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 )
 
 // added records the API groups that each project's scheme lacks, keyed by project directory. All
@@ -100,10 +99,13 @@ func (b *Builder) schemeFunction(ctx context.Context, t missing.Type) (string, e
 		return "AddToScheme", nil
 	}
 
-	// Try the conventional names. go doc fails if the package does not export the symbol.
+	declared, err := b.project.DeclaredNames(ctx, t.Path)
+	if err != nil {
+		return "", fmt.Errorf("the type %s of %s is not in the scheme, and its package cannot be read: %w", t.Name, t.Path, err)
+	}
 	for _, function := range []string{"AddToScheme", "Install", "SchemeBuilder.AddToScheme"} {
 		symbol, _, _ := strings.Cut(function, ".")
-		if _, err := process.Output(ctx, b.project.Dir, "go", "doc", "-c", t.Path, symbol); err == nil {
+		if slices.Contains(declared, symbol) {
 			return function, nil
 		}
 	}

@@ -5,6 +5,8 @@ package build
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -28,5 +30,27 @@ func TestTypesThatNoLineAdds(t *testing.T) {
 
 		expect.Contains(t, "error for "+typ.Name, fmt.Sprint(err), want)
 		expect.Equal(t, "packages added for "+typ.Name, len(builder.MissingGroups()), 0)
+	}
+}
+
+// The function that registers a package is found without a network. The project requires a module
+// that its build does not need, and that has therefore never been downloaded.
+func TestSchemeFunctionWithoutANetwork(t *testing.T) {
+	t.Setenv("GOPROXY", "off")
+	const goMod = "module example.org/op\ngo 1.26\nrequire example.org/absent v1.0.0\n"
+	for name, tc := range map[string]struct{ source, want string }{
+		"variable":      {source: "var (SchemeBuilder, AddToScheme = 1, 2)", want: "AddToScheme"},
+		"function":      {source: "func Install() {}", want: "Install"},
+		"only a method": {source: "type B int; func (B) AddToScheme() {}; var SchemeBuilder B", want: "SchemeBuilder.AddToScheme"},
+	} {
+		dir := t.TempDir()
+		expect.ErrorIs(t, "write go.mod", os.WriteFile(filepath.Join(dir, "go.mod"), []byte(goMod), 0o600), nil)
+		expect.ErrorIs(t, "write api.go", os.WriteFile(filepath.Join(dir, "api.go"), []byte("package op; "+tc.source), 0o600), nil)
+		builder := New(&project.Project{Dir: dir}, t.TempDir(), Coverage{})
+
+		got, err := builder.schemeFunction(t.Context(), missing.Type{Path: "example.org/op", Name: "Site"})
+
+		expect.ErrorIs(t, name, err, nil)
+		expect.Equal(t, name, got, tc.want)
 	}
 }

@@ -56,6 +56,7 @@ func (c *Checker) Note(e audit.Event, mapper meta.RESTMapper) {
 		c.authorizer.noteWrite(e)
 	}
 	c.authorizer.noteStatefulSet(e, mapper)
+	c.authorizer.noteDryRun(e)
 }
 
 // Missing returns the permissions that the operator has lacked so far, in no particular order.

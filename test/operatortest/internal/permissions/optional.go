@@ -67,6 +67,24 @@ func (a *authorizer) noteStatefulSet(e audit.Event, mapper meta.RESTMapper) {
 	a.excuse(get)
 }
 
+// noteDryRun excuses the dry run of a creation with which keep explains a rejected update. Unlike an
+// apply, it has no name in its URL, so a rule with resourceNames does not allow it.
+func (a *authorizer) noteDryRun(e audit.Event) {
+	var child metav1.PartialObjectMetadata
+	if e.Verb != "create" || !e.IsDryRun() || json.Unmarshal(e.RequestObject, &child) != nil {
+		return
+	}
+	if child.Labels[testcontract.ChildrenLabel] == "" {
+		return
+	}
+	if child.Annotations[testcontract.AppliedAnnotation] != "" {
+		return // the rule Replace, which adds this annotation, cannot do without the dry run
+	}
+
+	ref := e.ObjectRef
+	a.excuse(missing.Permission{Verb: "create", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace})
+}
+
 // isExcused reports whether all requests for p were optional. a.mu must be held.
 func (a *authorizer) isExcused(p missing.Permission) bool { return a.needed[p] <= 0 }
 

@@ -4,6 +4,7 @@
 package process
 
 import (
+	"errors"
 	"fmt"
 	"os/exec"
 	"sync/atomic"
@@ -65,4 +66,17 @@ func (p *Process) Stop(timeout time.Duration) error {
 		return fmt.Errorf("%s did not stop cleanly after SIGTERM: %w", p.name, p.err)
 	}
 	return nil
+}
+
+// EndedBySIGTERM reports whether an error of Stop shows only that the process had no handler for the
+// signal, or has exited with the status that shells use for it.
+func EndedBySIGTERM(err error) bool {
+	const shellStatus = 128 + int(syscall.SIGTERM)
+
+	exitErr, ok := errors.AsType[*exec.ExitError](err)
+	if !ok {
+		return false
+	}
+	status, _ := exitErr.Sys().(syscall.WaitStatus)
+	return status.Signal() == syscall.SIGTERM || exitErr.ExitCode() == shellStatus
 }

@@ -102,12 +102,7 @@ func (p *goPackage) findFile(matches func(*ast.File) bool) string {
 }
 
 // declaresMain reports whether file has func main.
-func declaresMain(file *ast.File) bool {
-	return slices.ContainsFunc(file.Decls, func(decl ast.Decl) bool {
-		function, isFunction := decl.(*ast.FuncDecl)
-		return isFunction && function.Recv == nil && function.Name.Name == "main"
-	})
-}
+func declaresMain(file *ast.File) bool { return slices.Contains(declaredNames(file), "main") }
 
 // managerConstructors has the functions that create a manager, by import path.
 var managerConstructors = map[string]struct{ packageName, function string }{
@@ -144,4 +139,46 @@ func refersTo(file *ast.File, packageName, name string) bool {
 		}
 	}
 	return false
+}
+
+// DeclaredNames returns the names of the functions and variables in a package that the project
+// imports. Unlike go doc, it needs no module beyond those of the build, and so no network.
+func (p *Project) DeclaredNames(ctx context.Context, importPath string) ([]string, error) {
+	packages, err := listPackages(ctx, p.Dir, importPath)
+	if err != nil {
+		return nil, err
+	}
+
+	var names []string
+	for _, listed := range packages {
+		for _, name := range listed.GoFiles {
+			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(listed.Dir, name), nil, parser.SkipObjectResolution)
+			if err != nil {
+				return nil, err
+			}
+			names = append(names, declaredNames(file)...)
+		}
+	}
+	return names, nil
+}
+
+// declaredNames returns the names of the functions and variables at the top level of file.
+func declaredNames(file *ast.File) []string {
+	var names []string
+	ast.Inspect(file, func(node ast.Node) bool {
+		switch node := node.(type) {
+		case *ast.FuncDecl:
+			if node.Recv == nil {
+				names = append(names, node.Name.Name)
+			}
+			return false
+		case *ast.ValueSpec:
+			for _, name := range node.Names {
+				names = append(names, name.Name)
+			}
+			return false
+		}
+		return true
+	})
+	return names
 }

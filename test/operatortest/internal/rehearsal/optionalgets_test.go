@@ -214,3 +214,32 @@ func (c *staleOnce) Get(ctx context.Context, key client.ObjectKey, obj client.Ob
 	c.stale = nil
 	return nil
 }
+
+// After a rejected update, keep tries a dry run of a creation, which resourceNames cannot allow. Only
+// the rule Replace needs its result.
+func TestDryRunAfterARejectedUpdate(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	const deploymentRule = "- apiGroups:\n  - apps\n"
+	const rules = "- {apiGroups: [''], resources: [secrets], verbs: [list]}\n" +
+		"- {apiGroups: [''], resources: [secrets], resourceNames: [child], verbs: ['*']}\n" +
+		"- {apiGroups: [''], resources: [configmaps], verbs: [get]}\n"
+	rehearsal := startExample(t, replaceOnce(t, renderExample(t), deploymentRule, rules+deploymentRule))
+	defer func() { _ = rehearsal.Stop() }() // it reports the last dry run
+	owner := unreconciledOwner(t, rehearsal)
+	asOperator := newOperatorClient(t, rehearsal)
+	set := keep.Children{FieldOwner: "test", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+	secretOfType := func(name corev1.SecretType) *corev1.Secret {
+		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "child"}, Type: name}
+	}
+	harness.Must(t, set.Apply(ctx, asOperator, owner, secretOfType("first")))
+
+	err := set.Apply(ctx, asOperator, owner, secretOfType("second"))
+	rehearsal.flushAuditLog()
+	wantErrorWith(t, err, "immutable")
+	expect.Equal(t, "advice after the rejection", rehearsal.Missing().String(), "")
+
+	harness.Must(t, set.Apply(ctx, asOperator, owner, keep.With(secretOfType("second"), keep.Replace)))
+	rehearsal.flushAuditLog()
+	expect.Contains(t, "advice after a replacement", rehearsal.Missing().String(), "resources=secrets,verbs=create")
+}

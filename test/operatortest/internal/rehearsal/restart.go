@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 )
 
 // restarts holds the state of the supervisor: the goroutine that rebuilds and restarts the operator
@@ -154,6 +155,13 @@ func (r *Rehearsal) StopOperator() error {
 
 	err := r.operator.Stop(timeout)
 	r.operator = nil
+	if r.project.Layout.IsMigrated() && process.EndedBySIGTERM(err) {
+		// After a failure, the operator may not have got as far as its signal handler.
+		if r.healthy.Err() == nil {
+			r.options.warn(err.Error() + ". Pass ctrl.SetupSignalHandler() to the manager's Start, and exit with status 0 when that returns.")
+		}
+		err = nil
+	}
 
 	// Record any missing types that the supervisor did not get to.
 	return errors.Join(err, r.builder.AddTypes(ctx, r.output.Load().TakeTypes()))
