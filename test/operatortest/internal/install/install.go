@@ -194,16 +194,15 @@ func (i *Installer) checkServed(crd *unstructured.Unstructured) error {
 	return nil
 }
 
-// defaultNamespace puts a namespaced prerequisite that has no namespace into "default", as kubectl
-// does. It does the same for all objects of a migrated project, which may come from helm template.
+// defaultNamespace gives object a namespace if it needs one and has none.
 func (i *Installer) defaultNamespace(object *unstructured.Unstructured) {
-	isPrerequisite := i.project.PrerequisiteFile(object) != ""
-	if !isPrerequisite && !i.project.Layout.IsMigrated() || object.GetNamespace() != "" {
+	namespace := i.project.NamespaceOf(object)
+	if namespace == object.GetNamespace() {
 		return
 	}
 
 	// If the kind is unknown, applying the object reports that.
 	if namespaced, _ := i.options.Client.IsObjectNamespaced(object); namespaced {
-		object.SetNamespace(metav1.NamespaceDefault)
+		object.SetNamespace(namespace)
 	}
 }

@@ -4,12 +4,10 @@
 package permissions
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
@@ -77,7 +75,7 @@ func (c *Checker) rulesIn(namespace string) []rbacv1.PolicyRule {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &role); err != nil {
 			continue // a kind with the same name in another API group
 		}
-		if object.GetKind() == "ClusterRole" || cmp.Or(role.Namespace, metav1.NamespaceDefault) == namespace {
+		if object.GetKind() == "ClusterRole" || c.project.NamespaceOf(object) == namespace {
 			rules = append(rules, role.Rules...)
 		}
 	}

@@ -18,6 +18,12 @@ const OutputDelay = 2 * time.Second
 // Output runs a command in dir and returns its standard output. If the command fails, the error
 // includes its standard error.
 func Output(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
+	stdout, _, err := Outputs(ctx, dir, name, args...)
+	return stdout, err
+}
+
+// Outputs is like Output, but also returns the standard error of a command that has succeeded.
+func Outputs(ctx context.Context, dir, name string, args ...string) ([]byte, string, error) {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
@@ -27,7 +33,7 @@ func Output(ctx context.Context, dir, name string, args ...string) ([]byte, erro
 
 	text, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &stderr)
+		return nil, "", fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &stderr)
 	}
-	return text, nil
+	return text, stderr.String(), nil
 }

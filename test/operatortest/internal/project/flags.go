@@ -23,16 +23,16 @@ var addressFlags = map[string]string{
 }
 
 // takesAddressFlags reports whether ./cmd may be a program that accepts addressFlags. It reads the
-// source, because running an unknown program could reach a real cluster. In doubt it returns true,
+// source first, which is quicker and safer than asking the program. In doubt it returns true,
 // since earlier releases passed the flags to every project.
-func takesAddressFlags(ctx context.Context, dir string) bool {
+func takesAddressFlags(ctx context.Context, dir string, rendered []byte) bool {
 	// This settles it for the usual project from wherry new, without a call of go list.
 	mainFile, _ := os.ReadFile(filepath.Join(dir, "cmd", "main.go"))
 	if namesAddressFlags(string(mainFile)) {
 		return true
 	}
 
-	packages, err := listPackages(ctx, dir, "./...")
+	packages, err := ownPackages(ctx, dir)
 	if err != nil || len(packages) == 0 {
 		return true // the build explains what is wrong
 	}
@@ -63,7 +63,12 @@ func takesAddressFlags(ctx context.Context, dir string) bool {
 	if hasUsualFlags && strings.Contains(own, "UnknownFlags") {
 		return true
 	}
-	return namesAddressFlags(all)
+	if namesAddressFlags(all) {
+		return true
+	}
+
+	// The program may compute the names. One without any such flag might ignore --help, and start.
+	return strings.Contains(all, "bind-address") && fitsScaffold(dir, rendered) && helpListsAddressFlags(ctx, dir)
 }
 
 // probeFlagDefinition matches a call such as StringVar(&address, "health-probe-bind-address", ...)

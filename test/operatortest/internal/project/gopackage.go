@@ -57,6 +57,12 @@ func listPackages(ctx context.Context, dir string, args ...string) ([]*goPackage
 	return packages, nil
 }
 
+// ownPackages returns the packages of the project in dir.
+func ownPackages(ctx context.Context, dir string) ([]*goPackage, error) {
+	// The first pattern skips ./cmd if that is a link, or another module of the workspace.
+	return listPackages(ctx, dir, "./...", "./cmd")
+}
+
 func (p *goPackage) isMain() bool { return p.Name == "main" }
 
 func (p *goPackage) isIn(dir string) bool { return isSameDir(p.Dir, dir) }

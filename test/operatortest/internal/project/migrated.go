@@ -4,22 +4,14 @@
 package project
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 )
 
 const (
@@ -29,12 +21,12 @@ const (
 	renderAdvice = "add a target render to the Makefile that prints"
 )
 
-// readMigrated finds the manifests and the main package of a migrated project, given the result of
-// makeRender. Its error lists everything that prevents a rehearsal.
-func readMigrated(ctx context.Context, dir string, rendered []byte, renderErr error) (*Project, error) {
-	p, manifestErrs := readMigratedManifests(ctx, dir, rendered, renderErr)
+// readMigrated finds the manifests and the main package of a migrated project. Its error lists
+// everything that prevents a rehearsal.
+func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project, error) {
+	p, manifestErrs := readMigratedManifests(dir, rendered)
 
-	packages, err := listPackages(ctx, dir, "./...")
+	packages, err := ownPackages(ctx, dir)
 	if err != nil {
 		return nil, listObstacles(append(manifestErrs, err))
 	}
@@ -48,6 +40,8 @@ func readMigrated(ctx context.Context, dir string, rendered []byte, renderErr er
 		return nil, err
 	}
 	p.Layout.MigratedMain = mainFile(main, dir)
+	p.Source = rendered.source
+	p.Warning = rendered.warning
 	return p, nil
 }
 
@@ -67,81 +61,46 @@ func listObstacles(errs []error) error {
 
 // readMigratedManifests returns the manifests, and the results of all checks, which may be nil. If
 // it does not find the operator, the manifests are nil and there is an error.
-func readMigratedManifests(ctx context.Context, dir string, rendered []byte, renderErr error) (*Project, []error) {
+func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
 	prerequisites, prerequisitesErr := readPrerequisites(dir)
 	errs := []error{prerequisitesErr}
 
-	objects, err := migratedObjects(ctx, dir, rendered, renderErr)
+	objects, err := migratedObjects(rendered)
 	if err != nil {
 		return nil, append(errs, err)
 	}
-	errs = append(errs, checkCertificates(objects)...)
+	container, containerErr := operatorContainer(objects)
+	namespace := releaseNamespace(objects, container, rendered.text)
+	setNamespaces(objects, namespace)
 
-	container, err := operatorContainer(objects)
-	if err != nil {
-		return nil, append(errs, err)
+	errs = append(errs, checkCertificates(objects)...)
+	if containerErr != nil {
+		return nil, append(errs, containerErr)
 	}
 	p, err := newProject(dir, objects, container, prerequisites)
 	if err != nil {
 		return nil, append(errs, err)
 	}
+	p.releaseNamespace = namespace
 	return p, append(errs, checkCommand(p.Pod.Container.Command))
 }
 
-// migratedObjects returns the objects that make render has printed, or else those of config/default.
-func migratedObjects(ctx context.Context, dir string, text []byte, err error) ([]*unstructured.Unstructured, error) {
-	// A pattern rule, or a directory named render, lets make succeed without such a target.
-	if errors.Is(err, errNoRenderTarget) || err == nil && len(bytes.TrimSpace(text)) == 0 {
-		text, err = buildDefaultOverlay(ctx, dir)
+// migratedObjects returns the objects to install.
+func migratedObjects(rendered rendering) ([]*unstructured.Unstructured, error) {
+	if rendered.err != nil {
+		return nil, rendered.err
 	}
-	if err != nil {
-		return nil, err
-	}
-	objects, err := decode(text)
+	objects, err := decode(rendered.text)
 	if err != nil {
 		return nil, fmt.Errorf("%w\nmake render must print only the manifests, and send other text to standard error", err)
 	}
 
 	// No Prometheus runs here to act on a ServiceMonitor, and its CRD is usually missing.
-	objects = slices.DeleteFunc(objects, func(object *unstructured.Unstructured) bool {
-		return object.GroupVersionKind().Group == "monitoring.coreos.com"
-	})
-
-	// Many charts leave the namespace to helm install. These kinds are looked up by namespace before
-	// the cluster runs, and package install handles the others.
-	for _, object := range objects {
-		isLookedUp := slices.Contains([]string{"Deployment", "DaemonSet", "Service", "Certificate"}, object.GetKind())
-		if isLookedUp && object.GetNamespace() == "" {
-			object.SetNamespace(metav1.NamespaceDefault)
-		}
-	}
-	return objects, nil
+	return slices.DeleteFunc(objects, isForPrometheus), nil
 }
 
-// buildDefaultOverlay runs kustomize. It avoids kubebuilder's make targets, because they download
-// tools and edit files.
-func buildDefaultOverlay(ctx context.Context, dir string) ([]byte, error) {
-	if _, err := os.Stat(filepath.Join(dir, defaultOverlay)); err != nil {
-		return nil, fmt.Errorf("the project has no %s: %s the manifests, for example with helm template --include-crds",
-			defaultOverlay, renderAdvice)
-	}
-
-	// make kustomize puts the project's own version into bin.
-	pinned, err := filepath.Abs(filepath.Join(dir, "bin", "kustomize"))
-	if err != nil {
-		return nil, err
-	}
-	for _, tool := range []struct{ binary, subcommand string }{{pinned, "build"}, {"kustomize", "build"}, {"kubectl", "kustomize"}} {
-		if _, err := exec.LookPath(tool.binary); err != nil {
-			continue
-		}
-		text, err := process.Output(ctx, dir, tool.binary, tool.subcommand, defaultOverlay)
-		if err != nil {
-			return nil, fmt.Errorf("%w\nIf generated files are missing, run make manifests. Otherwise %s the manifests", err, renderAdvice)
-		}
-		return text, nil
-	}
-	return nil, fmt.Errorf("nothing can build %s: run make kustomize, or install kubectl", defaultOverlay)
+func isForPrometheus(object *unstructured.Unstructured) bool {
+	return object.GroupVersionKind().Group == "monitoring.coreos.com"
 }
 
 // operatorContainer returns the name of the container that runs the operator. If none is named

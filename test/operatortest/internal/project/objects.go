@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -40,12 +39,11 @@ func Describe(object *unstructured.Unstructured) string {
 	return object.GetKind() + " " + object.GetName()
 }
 
-// Has reports whether the manifests contain the given object. An object without a namespace also
-// matches "default", because it is installed there.
+// Has reports whether the manifests contain the given object. An object without a namespace matches
+// both "" and the namespace in which it is installed.
 func (p *Project) Has(kind, namespace, name string) bool {
 	return slices.ContainsFunc(p.Objects, func(o *unstructured.Unstructured) bool {
-		return o.GetKind() == kind && o.GetName() == name &&
-			(o.GetNamespace() == namespace || o.GetNamespace() == "" && namespace == metav1.NamespaceDefault)
+		return o.GetKind() == kind && o.GetName() == name && (o.GetNamespace() == namespace || p.NamespaceOf(o) == namespace)
 	})
 }
 

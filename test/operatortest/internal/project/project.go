@@ -25,6 +25,12 @@ type Project struct {
 	// Services names the Services that select the pod, as NAMESPACE/NAME.
 	Services []string
 
+	// Source says where a migrated project's manifests are from, such as "make render".
+	Source string
+	// Warning says why that may not be the source that the user expects, or is empty.
+	Warning string
+
+	releaseNamespace   string   // for the shipped objects that have none; empty unless migrated
 	certificateSecrets []string // the names of the Secrets that cert-manager would write
 	prerequisiteFiles  map[*unstructured.Unstructured]string
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// These tests read projects of a few lines, whose libraries are empty stubs. Nothing is compiled.
+// These tests read projects of a few lines, whose libraries are empty stubs. Little is compiled.
 // TestMigratedOperator in test/release runs a real operator.
 
 // projectFiles maps paths in a project to their contents. An empty text removes a file.
@@ -30,6 +30,22 @@ const (
 		"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }"
 	renderRule = "render:\n\t@cat rendered.yaml\n"
 )
+
+const mainWithComputedFlags = `package main
+
+import ("flag"; _ "sigs.k8s.io/controller-runtime")
+
+func main() {
+	for _, server := range []string{"webhook", "metrics", "health-probe"} {
+		for _, setting := range []string{"-host", "-port", "-secure", "-bind-address"} {
+			flag.String(server+setting, "", "")
+		}
+	}
+	flag.Parse()
+}`
+
+// inOwnNamespace is the operator's Deployment in the namespace "own".
+var inOwnNamespace = strings.Replace(deploymentWith("{name: manager}"), "name: operator", "name: operator, namespace: own", 1)
 
 // deploymentWith returns a Deployment whose pod has the given containers, in YAML's flow style.
 func deploymentWith(containers string) string {
@@ -74,7 +90,8 @@ func newStubProject(t *testing.T, changes projectFiles) string {
 // A project that takes the flags for its addresses is run with them, as in earlier releases. In any
 // other project, the rehearsal finds the operator's main package.
 func TestHowAProjectIsRun(t *testing.T) {
-	const withFlags = "" // the project does not count as migrated
+	t.Setenv("GOWORK", "") // one case has a go.work
+	const withFlags = ""   // the project does not count as migrated
 	for _, tc := range []struct {
 		name     string
 		files    projectFiles
@@ -124,6 +141,37 @@ func TestHowAProjectIsRun(t *testing.T) {
 				"Makefile":            renderRule,
 				"hack/scaffold.txtar": "packed",
 				"cmd/main.go":         `package main; import _ "` + wherry + `/manager"; func main() {}`,
+			},
+			wantMain: withFlags,
+		},
+		{
+			name:     "computed names that only the help shows",
+			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithComputedFlags, "rendered.yaml": inOwnNamespace},
+			wantMain: withFlags,
+		},
+		{
+			name: "computed names, of which one is missing",
+			files: projectFiles{
+				"Makefile":      renderRule,
+				"cmd/main.go":   strings.Replace(mainWithComputedFlags, "-host", "-name", 1),
+				"rendered.yaml": inOwnNamespace,
+			},
+			wantMain: "cmd/main.go",
+		},
+		{
+			name:     "computed names, and a chart without namespaces",
+			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithComputedFlags},
+			wantMain: "cmd/main.go",
+		},
+		{
+			name: "cmd as a module of a workspace",
+			files: projectFiles{
+				"Makefile":     renderRule,
+				"go.work":      "go 1.26\nuse .\nuse ./cmd\n",
+				"api/types.go": "package api",
+				"cmd/go.mod":   "module example.org/op/cmd\ngo 1.26\n",
+				"cmd/main.go":  mainWithManager,
+				"cmd/flags.go": "package main" + flagNames,
 			},
 			wantMain: withFlags,
 		},
@@ -260,6 +308,11 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 			name:      "failing render target",
 			files:     projectFiles{"main.go": mainWithManager, "Makefile": "render: absent\n"},
 			wantItems: []string{"absent"},
+		},
+		{
+			name:      "only a chart, and no helm",
+			files:     projectFiles{"main.go": mainWithManager, "Makefile": brokenPipeline, "config/default/kustomization.yaml": ""},
+			wantItems: []string{"absent-helm"},
 		},
 		{
 			name:      "failing kustomize",

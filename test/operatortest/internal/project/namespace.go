@@ -1,0 +1,73 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// NamespaceOf returns the namespace in which object is installed if its kind has namespaces.
+func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
+	if p.PrerequisiteFile(object) != "" {
+		return cmp.Or(object.GetNamespace(), metav1.NamespaceDefault) // as with kubectl
+	}
+	return cmp.Or(object.GetNamespace(), p.releaseNamespace)
+}
+
+// helmOutput matches the comment that helm template puts above each object, and the usual labels of
+// a chart, which outlast a filter that drops comments.
+var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
+
+// releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
+// helm install, which takes it from a flag or from the user's kubeconfig. It shows only where the
+// chart must write it out, such as in the subjects of a binding.
+func releaseNamespace(objects []*unstructured.Unstructured, container string, text []byte) string {
+	p := &Project{Objects: objects}
+	if p.findOperator(container) != nil {
+		return metav1.NamespaceDefault // the caller reports the missing operator
+	}
+
+	if p.Pod.Namespace != "" {
+		if helmOutput.Match(text) || p.Has(rbacv1.ServiceAccountKind, "", p.Pod.Account) {
+			return p.Pod.Namespace
+		}
+		return metav1.NamespaceDefault // as with kubectl
+	}
+
+	bound := boundNamespaces(objects, p.Pod.Account)
+	if len(bound) == 0 || slices.Contains(bound, metav1.NamespaceDefault) {
+		return metav1.NamespaceDefault
+	}
+	return bound[0]
+}
+
+// boundNamespaces returns the namespaces in which the role bindings expect the named ServiceAccount.
+func boundNamespaces(objects []*unstructured.Unstructured, account string) []string {
+	var namespaces []string
+	for _, object := range objects {
+		for _, subject := range As[rbacv1.RoleBinding](object).Subjects { // a ClusterRoleBinding has the same field
+			if subject.Kind == rbacv1.ServiceAccountKind && subject.Name == account && subject.Namespace != "" {
+				namespaces = append(namespaces, subject.Namespace)
+			}
+		}
+	}
+	return namespaces
+}
+
+// setNamespaces gives a namespace to the objects that are looked up by it before the cluster runs.
+// For the others, package install asks the cluster whether their kind has namespaces.
+func setNamespaces(objects []*unstructured.Unstructured, namespace string) {
+	for _, object := range objects {
+		isLookedUp := slices.Contains([]string{"Deployment", "DaemonSet", "Service", "Certificate"}, object.GetKind())
+		if isLookedUp && object.GetNamespace() == "" {
+			object.SetNamespace(namespace)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// A chart's objects go where helm install would put them, so that its bindings grant what they say.
+// A prerequisite stays in "default".
+func TestNamespaceOfAChart(t *testing.T) {
+	const role = "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: a}}\n---\n"
+	const account = "---\n{apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}\n"
+	bindingOf := func(account, namespace string) string {
+		return fmt.Sprintf("---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: a}, "+
+			"subjects: [{kind: ServiceAccount, name: %s, namespace: %s}]}\n", account, namespace)
+	}
+	plain := deploymentWith("{name: manager}") // its account is named default
+
+	for name, tc := range map[string]struct{ manifests, wantPod, wantRole string }{
+		"no sign":                     {manifests: plain, wantPod: "default", wantRole: "default"},
+		"binding":                     {manifests: plain + bindingOf("default", "own"), wantPod: "own", wantRole: "own"},
+		"binding of another account":  {manifests: plain + bindingOf("prometheus", "other"), wantPod: "default", wantRole: "default"},
+		"Deployment in a chart":       {manifests: "# Source: a.yaml\n" + inOwnNamespace, wantPod: "own", wantRole: "own"},
+		"Deployment, but not account": {manifests: inOwnNamespace + account, wantPod: "own", wantRole: "own"},
+		"Deployment in no chart":      {manifests: inOwnNamespace, wantPod: "own", wantRole: "default"},
+	} {
+		p, err := Read(t.Context(), newStubProject(t, projectFiles{
+			"main.go":                   mainWithManager,
+			"rendered.yaml":             role + tc.manifests,
+			"test/prerequisites/a.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: a}}",
+		}))
+
+		harness.Must(t, err)
+		expect.Equal(t, name+": namespace of the pod", p.Pod.Namespace, tc.wantPod)
+		expect.Equal(t, name+": namespace of the Role", p.NamespaceOf(p.Objects[0]), tc.wantRole)
+		expect.Equal(t, name+": the prerequisite is in default", p.Has("Secret", "default", "a"), true)
+	}
+}

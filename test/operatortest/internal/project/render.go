@@ -1,0 +1,112 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
+)
+
+// A rendering is the result of the command that prints a project's manifests.
+type rendering struct {
+	text   []byte
+	stderr string
+	err    error
+
+	source  string // "make render" or defaultOverlay
+	warning string // says why the output of make render was not used, or is empty
+}
+
+var errNoRenderTarget = errors.New("the project has no make target render")
+
+// makeRender runs make render. The error is errNoRenderTarget if the project has no such target.
+func makeRender(ctx context.Context, dir string) rendering {
+	if _, err := os.Stat(filepath.Clean(dir)); err != nil {
+		return rendering{err: fmt.Errorf("%w: set Dir in operatortest.Options to the project's root directory", err)}
+	}
+	if !hasScaffold(dir) && lacksRenderTarget(ctx, dir) {
+		return rendering{err: errNoRenderTarget}
+	}
+
+	text, stderr, err := process.Outputs(ctx, dir, "make", "--silent", "--no-print-directory", "render")
+	return rendering{text: text, stderr: stderr, err: err, source: "make render"}
+}
+
+// noRenderRule matches make's error for the missing target, with the quotes of GNU make 3 and 4. It
+// does not match the error of a make that a recipe calls, which begins with "make[1]:".
+var noRenderRule = regexp.MustCompile("(?m)^g?make: \\*\\*\\* No rule to make target [`']render'\\.")
+
+// lacksRenderTarget asks make instead of reading the Makefile, because the target can be in an
+// included file. It turns off the built-in rules, one of which would copy a render.sh to render.
+func lacksRenderTarget(ctx context.Context, dir string) bool {
+	cmd := exec.CommandContext(ctx, "make", "--dry-run", "--no-builtin-rules", "render")
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=", "MAKELEVEL=0", "LC_ALL=C") // make translates its errors
+	cmd.WaitDelay = process.OutputDelay
+
+	answer, err := cmd.CombinedOutput()
+	return errors.Is(err, exec.ErrNotFound) || noRenderRule.Match(answer)
+}
+
+// orDefaultOverlay returns the result of make render, or that of config/default if there is no such
+// target or it has printed nothing.
+func (r rendering) orDefaultOverlay(ctx context.Context, dir string) rendering {
+	// An empty output is no error, because a pattern rule or a directory named render lets make
+	// succeed without such a target. But so does a pipeline whose first program is missing.
+	isEmpty := r.err == nil && len(bytes.TrimSpace(r.text)) == 0
+	if !isEmpty && !errors.Is(r.err, errNoRenderTarget) {
+		return r
+	}
+
+	overlay := rendering{source: defaultOverlay}
+	overlay.text, overlay.err = buildDefaultOverlay(ctx, dir)
+	if !isEmpty {
+		return overlay
+	}
+
+	reason := "make render has printed no manifests"
+	if stderr := strings.TrimSpace(r.stderr); stderr != "" {
+		reason += fmt.Sprintf(" (its standard error is %q)", stderr)
+	}
+	if overlay.err != nil {
+		overlay.err = fmt.Errorf("%s, and %w", reason, overlay.err)
+	}
+	overlay.warning = reason + ", so " + defaultOverlay + " is tested instead. Let make render print the manifests that you ship."
+	return overlay
+}
+
+// buildDefaultOverlay runs kustomize. It avoids kubebuilder's make targets, because they download
+// tools and edit files.
+func buildDefaultOverlay(ctx context.Context, dir string) ([]byte, error) {
+	if _, err := os.Stat(filepath.Join(dir, defaultOverlay)); err != nil {
+		return nil, fmt.Errorf("the project has no %s: %s the manifests, for example with helm template --include-crds",
+			defaultOverlay, renderAdvice)
+	}
+
+	// make kustomize puts the project's own version into bin.
+	pinned, err := filepath.Abs(filepath.Join(dir, "bin", "kustomize"))
+	if err != nil {
+		return nil, err
+	}
+	for _, tool := range []struct{ binary, subcommand string }{{pinned, "build"}, {"kustomize", "build"}, {"kubectl", "kustomize"}} {
+		if _, err := exec.LookPath(tool.binary); err != nil {
+			continue
+		}
+		text, err := process.Output(ctx, dir, tool.binary, tool.subcommand, defaultOverlay)
+		if err != nil {
+			return nil, fmt.Errorf("%w\nIf generated files are missing, run make manifests. Otherwise %s the manifests", err, renderAdvice)
+		}
+		return text, nil
+	}
+	return nil, fmt.Errorf("nothing can build %s: run make kustomize, or install kubectl", defaultOverlay)
+}
