@@ -3,7 +3,11 @@
 
 package webhook
 
-import "github.com/wherry-dev/wherry/internal/testbuild"
+import (
+	"path/filepath"
+
+	"github.com/wherry-dev/wherry/internal/testbuild"
+)
 
 // adaptToTest changes the options so that the server listens where package operatortest expects it,
 // with the certificate that the test's API server trusts. See package testbuild.
@@ -13,6 +17,8 @@ func (o *Options) adaptToTest() {
 	}
 
 	settings := testbuild.Read()
+	settings.NoteOwnCertificate(filepath.Join(o.CertDir, o.CertName), filepath.Join(o.CertDir, o.KeyName))
+
 	o.Host, o.Port = testbuild.Host, settings.WebhookPort
 	o.CertDir, o.CertName, o.KeyName = settings.CertDir, "tls.crt", "tls.key"
 	o.ClientCAName = "" // the test's API server has no client certificate

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// copiedTest is the file that compat/README.md tells users to copy.
+// copiedTest is the file that compat/README.md of 0.18.0 told users to copy. It must keep working.
 const copiedTest = "test/operator/operator_test.go"
 
 // One test file runs an operator that was written for controller-runtime, in the shapes that such
@@ -40,6 +40,7 @@ func TestMigratedOperator(t *testing.T) {
 		{name: "subcommand", run: testSubcommand},
 		{name: "render target", run: testRenderTarget},
 		{name: "other cluster", run: testOtherCluster},
+		{name: "own CA and other loggers", run: testOwnCA},
 		{name: "advice", run: testAdviceForMigratedProject},
 		{name: "sample that never gets ready", run: testUnreadySample},
 	} {
@@ -107,6 +108,18 @@ func testOtherCluster(t *testing.T, project migratedProject) {
 	output := project.mustFail(t)
 
 	contains(t, output, other.URL+", which is not the test's cluster")
+}
+
+// The operator issues its own certificate in a first manager, waits for it to be mounted, and has no
+// handler for SIGTERM. That passes with a warning. A planted panic fails, whatever the logger.
+func testOwnCA(t *testing.T, project migratedProject) {
+	project.add(t, "own-ca")
+
+	output := project.mustFail(t)
+
+	contains(t, output, "--- PASS: TestOperator", "CheckSpecs tried ", "Pass ctrl.SetupSignalHandler()")
+	contains(t, output, "--- FAIL: TestWebhookWithKlog", "cmd/fragile.go:16: panic: no milk")
+	contains(t, output, "--- FAIL: TestReconcilerWithoutLogger", "a reconciler has panicked, according to the operator's metrics")
 }
 
 // The scheme lacks ConfigMaps, role.yaml is out of date, and the election has no right to its lease.
@@ -201,7 +214,7 @@ func (p migratedProject) checksums(t *testing.T) string {
 	return lines.String()
 }
 
-// goTest runs the command of compat/README.md with further flags, and returns its output.
+// goTest runs the command of the guide of 0.18.0 with further flags, and returns its output.
 func (p migratedProject) goTest(t *testing.T, flags []string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()

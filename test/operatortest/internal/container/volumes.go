@@ -5,6 +5,8 @@ package container
 
 import (
 	"fmt"
+	"io"
+	"path"
 	"slices"
 	"strings"
 )
@@ -25,18 +27,38 @@ func replaceDirectory(words []string, from, to string) []string {
 	return replaced
 }
 
-// VolumeHint returns advice for a migrated operator that has failed, if it may have missed a file
-// from one of its volumes. Otherwise it returns "".
+// VolumeHint returns advice for a migrated operator that has exited or does not get ready, if it may
+// miss a file from one of its volumes. Otherwise it returns "".
 func (c *Container) VolumeHint() string {
-	var dirs []string
-	for _, mount := range c.project.Pod.Container.VolumeMounts {
-		if !slices.Contains(c.project.CertificateMounts(), mount.MountPath) {
-			dirs = append(dirs, mount.MountPath)
-		}
-	}
-	if !c.project.Layout.IsMigrated() || len(dirs) == 0 {
+	if !c.project.Layout.IsMigrated() {
 		return ""
 	}
-	return fmt.Sprintf("\nIts volumes at %q are not mounted here. If it needs a file from them, "+
-		"name a local copy with Args or Env in operatortest.Options", dirs)
+
+	hint := ""
+	var others []string
+	for _, mount := range c.project.Pod.Container.VolumeMounts {
+		switch {
+		case !slices.Contains(c.project.CertificateMounts(), mount.MountPath):
+			others = append(others, mount.MountPath)
+		case !c.names(mount.MountPath):
+			hint += fmt.Sprintf(fixedPathAdvice, mount.MountPath)
+		}
+	}
+
+	if len(others) > 0 {
+		hint += fmt.Sprintf("\nIts volumes at %q are not mounted here. If it needs a file from them, "+
+			"name a local copy with Args or Env in operatortest.Options", others)
+	}
+	return hint
+}
+
+const fixedPathAdvice = "\nIts certificate's volume at %[1]s is not mounted here. If its own code reads or waits for a file there, " +
+	"let it take that directory from a flag or a variable, and set that to %[1]s in the container's args or env. " +
+	"The test replaces this value with a local directory that has the certificate"
+
+// names reports whether an argument or a variable of the container has the path dir.
+func (c *Container) names(dir string) bool {
+	env, _ := c.environment(io.Discard)
+	words := slices.Concat(c.project.Pod.Container.Command, c.project.Pod.Container.Args, env)
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, path.Clean(dir)) })
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/util/cert"
@@ -22,11 +23,18 @@ import (
 // objects that only cert-manager would act on.
 func (i *Installer) simulateCertManager() error {
 	for _, object := range i.project.Objects {
-		if len(project.ServiceHooks(object)) == 0 || object.GetAnnotations()[project.InjectCAFrom] == "" {
+		if len(project.ServiceHooks(object)) == 0 {
 			continue
 		}
+		source := project.SourceOfCA(i.project.Objects, object)
+		if source == "" {
+			continue
+		}
+		if len(i.project.CalledHooks(object)) == 0 && project.FindCertificate(i.project.Objects, source) == nil {
+			continue // a leftover annotation does no harm if the webhook is never called
+		}
 
-		ca, err := i.issue(object.GetAnnotations()[project.InjectCAFrom])
+		ca, err := i.issue(source)
 		if err != nil {
 			return fmt.Errorf("%s: %w", project.Describe(object), err)
 		}
@@ -46,16 +54,22 @@ func (i *Installer) simulateCertManager() error {
 	return nil
 }
 
-// isForCertManager reports whether object is a Certificate or Issuer that should not be installed,
+// isForCertManager reports whether object is one of cert-manager that should not be installed,
 // because no cert-manager runs here to act on it. One from test/prerequisites is there for the
 // operator to read, so it is installed if its CRD is. If not, isForCertManager logs a warning.
 func (i *Installer) isForCertManager(object *unstructured.Unstructured) bool {
 	kind := object.GroupVersionKind().GroupKind()
+	isShipped := i.project.PrerequisiteFile(object) == ""
+	isClusterIssuer := kind.Group == project.CertManagerGroup && kind.Kind == "ClusterIssuer"
+	isOfAddOn := strings.HasSuffix(kind.Group, "."+project.CertManagerGroup) // such as trust-manager
+
 	switch {
+	case isClusterIssuer || isOfAddOn:
+		return isShipped && i.project.CRDSpec(kind).Group == ""
 	case kind.Group != project.CertManagerGroup || kind.Kind != "Certificate" && kind.Kind != "Issuer":
 		return false
-	case i.project.PrerequisiteFile(object) == "":
-		return true // shipped by the project
+	case isShipped:
+		return true
 	case i.project.CRDSpec(kind).Group != "":
 		return false // a prerequisite whose CRD is in the manifests
 	}
@@ -76,7 +90,7 @@ func (i *Installer) issue(name string) ([]byte, error) {
 		return chain, nil // the operator has only one webhook server
 	}
 
-	hosts, _, _ := unstructured.NestedStringSlice(certificate.Object, "spec", "dnsNames")
+	hosts := i.project.ServedNames(certificate)
 	if len(hosts) == 0 {
 		return nil, fmt.Errorf("the Certificate %s has no dnsNames: add the DNS name of the webhook Service", name)
 	}

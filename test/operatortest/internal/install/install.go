@@ -60,6 +60,9 @@ func New(p *project.Project, options Options) *Installer {
 // Install applies the manifests to the cluster. If the cluster has a data directory, it also deals
 // with the objects that an earlier run has left there.
 func (i *Installer) Install(ctx context.Context) error {
+	if err := i.simulateOwnCA(); err != nil {
+		return err
+	}
 	if err := i.simulateCertManager(); err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
@@ -16,6 +15,8 @@ const (
 	CertManagerGroup = "cert-manager.io"
 	// InjectCAFrom is the annotation that names the Certificate whose CA a webhook gets.
 	InjectCAFrom = CertManagerGroup + "/inject-ca-from"
+	// injectCAFromSecret names the Secret of that Certificate instead.
+	injectCAFromSecret = InjectCAFrom + "-secret"
 )
 
 // FindCertificate returns the Certificate that name identifies as NAMESPACE/NAME, or nil.
@@ -28,46 +29,106 @@ func FindCertificate(objects []*unstructured.Unstructured, name string) *unstruc
 	return nil
 }
 
-// CertificateMounts returns the directories in which the operator's container mounts a Secret that
-// cert-manager writes.
-func (p *Project) CertificateMounts() []string {
-	var dirs []string
-	for _, mount := range p.Pod.Container.VolumeMounts {
-		isMounted := func(v corev1.Volume) bool {
-			return v.Name == mount.Name && v.Secret != nil && slices.Contains(p.certificateSecrets, v.Secret.SecretName)
-		}
-		if mount.SubPath == "" && slices.ContainsFunc(p.Pod.volumes, isMounted) {
-			dirs = append(dirs, mount.MountPath)
-		}
+// certificateSpec has the fields that matter here of cert-manager's Certificate.
+type certificateSpec struct {
+	SecretName string   `json:"secretName"`
+	DNSNames   []string `json:"dnsNames"`
+	IsCA       bool     `json:"isCA"`
+}
+
+// specOfCertificate returns the spec of a Certificate, or the zero value for any other object.
+func specOfCertificate(object *unstructured.Unstructured) certificateSpec {
+	if object.GroupVersionKind().Group != CertManagerGroup || object.GetKind() != "Certificate" {
+		return certificateSpec{}
 	}
-	return dirs
+
+	type certificate struct {
+		Spec certificateSpec `json:"spec"`
+	}
+	return As[certificate](object).Spec
 }
 
 // certificateSecrets returns the names of the Secrets that cert-manager would write for objects.
 func certificateSecrets(objects []*unstructured.Unstructured) []string {
 	var names []string
 	for _, object := range objects {
-		if object.GroupVersionKind().Group == CertManagerGroup && object.GetKind() == "Certificate" {
-			name, _, _ := unstructured.NestedString(object.Object, "spec", "secretName")
+		if name := specOfCertificate(object).SecretName; name != "" {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// checkCertificates returns an error for each webhook configuration or CRD that does not get its CA
-// from cert-manager. The API server would not trust the certificate that the rehearsal issues.
+// SourceOfCA returns the Certificate from which cert-manager takes the CA for target, as
+// NAMESPACE/NAME, or "". The Certificate may be missing from objects.
+func SourceOfCA(objects []*unstructured.Unstructured, target *unstructured.Unstructured) string {
+	annotations := target.GetAnnotations()
+	if name := annotations[InjectCAFrom]; name != "" {
+		return name
+	}
+
+	for _, object := range objects {
+		secret := specOfCertificate(object).SecretName
+		if secret != "" && object.GetNamespace()+"/"+secret == annotations[injectCAFromSecret] {
+			return object.GetNamespace() + "/" + object.GetName()
+		}
+	}
+	return ""
+}
+
+// ServedNames returns the DNS names for which the operator has a certificate, given the Certificate
+// from which its webhooks get their CA.
+func (p *Project) ServedNames(source *unstructured.Unstructured) []string {
+	spec := specOfCertificate(source)
+	if spec.IsCA {
+		return certifiedNames(p.Objects) // it signs the Certificate that the operator serves
+	}
+	return spec.DNSNames
+}
+
+// certifiedNames returns the DNS names of all Certificates among objects.
+func certifiedNames(objects []*unstructured.Unstructured) []string {
+	var names []string
+	for _, object := range objects {
+		names = append(names, specOfCertificate(object).DNSNames...)
+	}
+	return names
+}
+
+// usesCertManager reports whether cert-manager provides the CA or the certificate of any webhook.
+func usesCertManager(objects []*unstructured.Unstructured) bool {
+	certified := certifiedNames(objects)
+	for _, object := range objects {
+		for _, hook := range ServiceHooks(object) {
+			source := SourceOfCA(objects, object)
+			if neverConverts(object) && FindCertificate(objects, source) == nil {
+				continue
+			}
+			if source != "" || slices.Contains(certified, HostOf(hook)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkCertificates returns an error for each webhook configuration or CRD that would get no CA,
+// although the project relies on cert-manager.
 func checkCertificates(objects []*unstructured.Unstructured) []error {
+	if !usesCertManager(objects) {
+		return nil
+	}
+
 	var errs []error
 	for _, object := range objects {
-		if len(ServiceHooks(object)) == 0 {
+		if len(ServiceHooks(object)) == 0 || neverConverts(object) {
 			continue
 		}
 
-		switch name := object.GetAnnotations()[InjectCAFrom]; {
+		switch name := SourceOfCA(objects, object); {
 		case name == "":
-			errs = append(errs, fmt.Errorf("%s has a webhook, but no annotation %s: %s manifests with cert-manager, or without webhooks",
-				Describe(object), InjectCAFrom, renderAdvice))
+			errs = append(errs, fmt.Errorf("%s has a webhook, but gets no CA from the project's Certificates: add the annotation %s",
+				Describe(object), InjectCAFrom))
 		case FindCertificate(objects, name) == nil:
 			errs = append(errs, fmt.Errorf("%s gets its CA from the Certificate %s, which is not in the manifests: "+
 				"add that Certificate, or correct the annotation %s", Describe(object), name, InjectCAFrom))

@@ -81,8 +81,11 @@ func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
 	if err != nil {
 		return nil, append(errs, err)
 	}
+
 	p.releaseNamespace = namespace
-	return p, append(errs, checkCommand(p.Pod.Container.Command))
+	p.allowsUncalledHooks = true
+	p.HasOwnCA = slices.ContainsFunc(objects, hasServiceHooks) && !usesCertManager(objects)
+	return p, append(errs, p.findServices(), checkCommand(p.Pod.Container.Command))
 }
 
 // migratedObjects returns the objects to install.

@@ -4,6 +4,7 @@
 package project
 
 import (
+	"cmp"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -25,14 +26,18 @@ type Project struct {
 	// Services names the Services that select the pod, as NAMESPACE/NAME.
 	Services []string
 
+	// HasOwnCA says that a migrated project has webhooks without cert-manager. Their CA may come from
+	// a chart, a Job, OLM, or the operator itself.
+	HasOwnCA bool
 	// Source says where a migrated project's manifests are from, such as "make render".
 	Source string
 	// Warning says why that may not be the source that the user expects, or is empty.
 	Warning string
 
-	releaseNamespace   string   // for the shipped objects that have none; empty unless migrated
-	certificateSecrets []string // the names of the Secrets that cert-manager would write
-	prerequisiteFiles  map[*unstructured.Unstructured]string
+	allowsUncalledHooks bool     // see CalledHooks
+	releaseNamespace    string   // for the shipped objects that have none; empty unless migrated
+	certificateSecrets  []string // the names of the Secrets that cert-manager would write
+	prerequisiteFiles   map[*unstructured.Unstructured]string
 }
 
 // PrerequisiteFile returns the file in test/prerequisites that object comes from. It returns "" for
@@ -70,7 +75,7 @@ func Parse(dir string, text []byte) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p, p.checkDaemonSetFlags()
+	return p, cmp.Or(p.findServices(), p.checkDaemonSetFlags())
 }
 
 // newProject finds the operator in objects by the name of its container, and adds the
@@ -92,8 +97,7 @@ func newProject(dir string, objects []*unstructured.Unstructured, container stri
 		p.Objects = append(p.Objects, extra.object)
 		p.prerequisiteFiles[extra.object] = extra.file
 	}
-
-	return p, p.findServices()
+	return p, nil
 }
 
 // Summary returns the facts about the manifests that package missing needs for its RBAC advice.

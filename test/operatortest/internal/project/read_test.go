@@ -273,11 +273,13 @@ func TestHowAProjectIsRun(t *testing.T) {
 
 // One error has a list item for each obstacle, with its remedy.
 func TestObstaclesOfAMigratedProject(t *testing.T) {
-	const webhookWithOwnCertificate = `---
+	const webhookWithoutItsCA = `---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata: {name: validation}
 webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks}}}]
+---
+{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: a}, spec: {dnsNames: [webhooks.default.svc]}}
 `
 	for _, tc := range []struct {
 		name      string
@@ -290,12 +292,12 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 				"stubs/runtime/pkg/manager/x.go": "package manager",
 				"cmd/a/main.go":                  mainWithManager,
 				"cmd/b/main.go":                  mainWithManager,
-				"rendered.yaml":                  deploymentWith("{name: a}, {name: b}") + webhookWithOwnCertificate,
+				"rendered.yaml":                  deploymentWith("{name: a}, {name: b}") + webhookWithoutItsCA,
 			},
 			wantItems: []string{
 				"run wherry migrate",
 				"(example.org/op/cmd/a, example.org/op/cmd/b): move its main package to ./cmd",
-				"prints manifests with cert-manager, or without webhooks",
+				"add the annotation cert-manager.io/inject-ca-from",
 				`containers ["a" "b"]: name its container "manager"`,
 			},
 		},

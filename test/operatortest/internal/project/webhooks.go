@@ -44,6 +44,28 @@ func ServiceHooks(object *unstructured.Unstructured) (configs []admissionv1.Webh
 	return configs
 }
 
+func hasServiceHooks(object *unstructured.Unstructured) bool { return len(ServiceHooks(object)) > 0 }
+
+// CalledHooks is like ServiceHooks, but leaves out the conversion webhook of a CRD with one version
+// in a migrated project. The API server never calls that, so it needs no Service and no certificate.
+func (p *Project) CalledHooks(object *unstructured.Unstructured) []admissionv1.WebhookClientConfig {
+	if p.allowsUncalledHooks && neverConverts(object) {
+		return nil
+	}
+	return ServiceHooks(object)
+}
+
+func neverConverts(object *unstructured.Unstructured) bool {
+	field, _, _ := unstructured.NestedFieldNoCopy(object.Object, "spec", "versions")
+	versions, _ := field.([]any)
+	return object.GetKind() == CRDKind && len(versions) == 1
+}
+
+// HostOf returns the name that the API server expects in the certificate of one of the ServiceHooks.
+func HostOf(hook admissionv1.WebhookClientConfig) string {
+	return hook.Service.Name + "." + hook.Service.Namespace + ".svc"
+}
+
 // findServices sets p.Services, and checks that each webhook would reach the operator through one
 // of those Services in a real cluster.
 func (p *Project) findServices() error {
@@ -57,7 +79,7 @@ func (p *Project) findServices() error {
 	}
 
 	for _, object := range p.Objects {
-		for _, hook := range ServiceHooks(object) {
+		for _, hook := range p.CalledHooks(object) {
 			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(p.Services, service) {
 				if file := p.PrerequisiteFile(object); file != "" {
 					return fmt.Errorf("%s: %s calls the Service %s, which nothing serves in this cluster: remove the webhook from the file",
@@ -75,7 +97,7 @@ func (p *Project) findServices() error {
 // their flags. The scaffolded patches that add those target a Deployment, so they may have missed it.
 func (p *Project) checkDaemonSetFlags() error {
 	isDaemonSet := p.Pod.Node != ""
-	hasWebhooks := slices.ContainsFunc(p.Objects, func(o *unstructured.Unstructured) bool { return len(ServiceHooks(o)) > 0 })
+	hasWebhooks := slices.ContainsFunc(p.Objects, hasServiceHooks)
 	if isDaemonSet && hasWebhooks && !strings.Contains(strings.Join(p.Pod.Container.Args, " "), "--webhook-cert") {
 		return errors.New("the DaemonSet is missing the webhook flags: " +
 			"in the patches of config/default and config/cert-manager, change kind: Deployment to kind: DaemonSet")

@@ -20,9 +20,9 @@ func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err
 		return r.migratedCommandLine(kubeconfig)
 	}
 
-	args, env = r.container.CommandLine(r.tempDir, r.options.Log)
+	args, env = r.container.CommandLine(r.certDir(), r.options.Log)
 	if r.installer.HasIssuedCertificate() {
-		args = append(args, "--webhook-cert-path="+r.tempDir)
+		args = append(args, "--webhook-cert-path="+r.certDir())
 	}
 
 	// The addresses come last, so that they override any in the container's arguments.
@@ -38,13 +38,13 @@ func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err
 // migratedCommandLine returns the arguments and the additional variables of a migrated operator.
 // kubeconfig is the file for the test's cluster.
 func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, err error) {
-	args, containerEnv := r.container.CommandLine(r.tempDir, r.options.Log)
+	args, containerEnv := r.container.CommandLine(r.certDir(), r.options.Log)
 
 	webhookPort, portErr := strconv.Atoi(r.ports.webhooks)
 	settings := testbuild.Settings{
 		Server:      r.Config.Host,
 		Namespace:   r.project.Pod.Namespace,
-		CertDir:     r.tempDir,
+		CertDir:     r.certDir(),
 		ProbePort:   r.ports.probes,
 		MetricsPort: r.ports.metrics,
 		WebhookPort: webhookPort,

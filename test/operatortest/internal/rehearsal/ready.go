@@ -6,17 +6,25 @@ package rehearsal
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 
-	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // waitForOperator waits until the operator is ready and all of its controllers have started. It
 // then checks the webhooks, and applies the objects that had to wait for them.
 func (r *Rehearsal) waitForOperator(ctx context.Context) error {
+	// This comes first, because many operators add their controllers only once they have a certificate.
+	if r.project.HasOwnCA {
+		if err := r.Wait(ctx, r.servesTrustedCertificate); err != nil {
+			return err
+		}
+	}
+
 	err := r.Wait(ctx, func(ctx context.Context) error {
 		if _, err := get(ctx, r.ports.probes, "/readyz"); err != nil {
 			return fmt.Errorf("the operator is not ready: %w%s", err, r.container.StrayArgumentHint(err))
@@ -41,40 +49,68 @@ func (r *Rehearsal) waitForOperator(ctx context.Context) error {
 
 // checkCABundles returns an error if a webhook that calls the operator has no caBundle.
 func (r *Rehearsal) checkCABundles(ctx context.Context) error {
-	for _, object := range r.project.Objects {
-		if len(project.ServiceHooks(object)) == 0 {
-			continue
-		}
+	callsOperator := func(object *unstructured.Unstructured) bool { return len(r.project.CalledHooks(object)) > 0 }
+	if !slices.ContainsFunc(r.project.Objects, callsOperator) {
+		return nil
+	}
 
-		// The operator injects its CA before it serves webhooks, so wait for the webhook server.
-		// The readiness probe may not cover that server.
-		if err := r.Wait(ctx, r.servesWebhooks); err != nil {
-			return err
-		}
+	// The operator injects its CA before it serves webhooks, so wait for the webhook server. The
+	// readiness probe may not cover that server.
+	err := r.Wait(ctx, func(ctx context.Context) error {
+		_, err := r.servedChain(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
 
-		object = object.DeepCopy()
-		if err := r.admin.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
-			return err
-		}
-		for _, hook := range project.ServiceHooks(object) {
-			if len(hook.CABundle) == 0 {
-				return fmt.Errorf("the operator is ready, but %s has no caBundle: "+
-					"add it and its Service %s to the certs.Options in cmd/main.go", project.Describe(object), hook.Service.Name)
-			}
+	webhooks, err := r.installer.Webhooks(ctx)
+	if err != nil {
+		return err
+	}
+	for _, webhook := range webhooks {
+		if len(webhook.CABundle) == 0 {
+			return fmt.Errorf("the operator is ready, but %s has no caBundle: "+
+				"add it and its Service %s to the certs.Options in cmd/main.go", webhook.Object, webhook.Service)
 		}
 	}
 	return nil
 }
 
-// servesWebhooks returns nil if the operator's webhook server completes a TLS handshake.
-func (r *Rehearsal) servesWebhooks(ctx context.Context) error {
+// servesTrustedCertificate returns nil if each webhook accepts the operator's certificate.
+func (r *Rehearsal) servesTrustedCertificate(ctx context.Context) error {
+	if err := r.installer.SyncCertificate(ctx); err != nil {
+		return err
+	}
+	webhooks, err := r.installer.Webhooks(ctx)
+	if err != nil || len(webhooks) == 0 {
+		return err
+	}
+	chain, err := r.servedChain(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, webhook := range webhooks {
+		if err := webhook.Verify(chain); err != nil {
+			return fmt.Errorf("%w\nIf the operator issues its own certificate, see its log. "+
+				"Otherwise let make render print manifests with cert-manager", err)
+		}
+	}
+	return nil
+}
+
+// servedChain returns the certificates with which the operator's webhook server completes a TLS
+// handshake.
+func (r *Rehearsal) servedChain(ctx context.Context) ([]*x509.Certificate, error) {
 	// No data is sent, and the API server verifies the certificate when it calls a webhook.
 	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
 	connection, err := dialer.DialContext(ctx, "tcp", "127.0.0.1:"+r.ports.webhooks)
 	if err != nil {
-		return fmt.Errorf("the manifests have webhooks, but the operator's webhook server is not reachable: %w", err)
+		return nil, fmt.Errorf("the manifests have webhooks, but the operator's webhook server is not reachable: %w", err)
 	}
-	return connection.Close()
+	chain := connection.(*tls.Conn).ConnectionState().PeerCertificates
+	return chain, connection.Close()
 }
 
 // get fetches path from a loopback port over HTTP. Any status other than 200 is an error.

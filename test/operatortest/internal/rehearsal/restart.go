@@ -47,6 +47,9 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 		err := r.waitForOperator(waitCtx)
 		unregister()
 		cancel()
+		if _, timedOut := errors.AsType[*TimeoutError](err); timedOut {
+			err = fmt.Errorf("%w%s", err, r.container.VolumeHint())
+		}
 
 		if r.output.Load().Incomplete().Err() == nil {
 			return err
@@ -81,6 +84,9 @@ func (r *Rehearsal) superviseOperator() {
 
 // pollOperator does the supervisor's regular work. It ignores errors, because it runs again soon.
 func (r *Rehearsal) pollOperator(ctx context.Context) {
+	if r.project.HasOwnCA {
+		_ = r.installer.SyncCertificate(ctx) // the operator may replace its CA at any time
+	}
 	if r.options.FailOnPanic {
 		_ = r.countPanics(ctx)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 )
 
-// A cluster does not mind an operator that SIGTERM simply ends, so a migrated one gets only a warning.
-// Any other status is still a failure. A shell stands in for the operator.
+// A cluster does not mind an operator that SIGTERM simply ends, so a migrated one gets only a
+// warning. Any other status is still a failure. A shell stands in for the operator.
 func TestExitAfterSIGTERM(t *testing.T) {
 	migrated := missing.Layout{MigratedMain: "main.go"}
 	for name, tc := range map[string]struct {

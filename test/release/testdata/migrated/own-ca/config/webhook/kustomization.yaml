@@ -1,0 +1,4 @@
+resources:
+- manifests.yaml
+- service.yaml
+- certificate.yaml
