@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/go-logr/logr"
+
+	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 // errorLog is an io.Writer that forwards the messages of net/http to a logger. By default, net/http
@@ -20,7 +22,7 @@ func (e errorLog) Write(text []byte) (int, error) {
 	message, stack, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
 	switch {
 	case stack != "": // net/http logs a panic with its stack trace on the following lines
-		e.log.Error(nil, message, "stack", stack)
+		e.log.Error(nil, message, testcontract.StackKey, stack)
 	case isStrayConnection(message):
 		e.log.V(1).Info(message)
 	default:

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 // Checker returns nil if something is healthy. It is called for each probe, by
@@ -80,7 +81,7 @@ func serveSum(w http.ResponseWriter, req *http.Request, checks map[string]Checke
 			delete(excluded, name)
 			fmt.Fprintf(&lines, "[+]%s excluded: ok\n", name)
 		} else if err := checks[name](req); err != nil {
-			logger.V(1).Info("healthz check failed", "checker", name, "error", err.Error())
+			logger.V(1).Info(testcontract.HealthCheckFailed, "checker", name, "error", err.Error())
 			failed = append(failed, name)
 			fmt.Fprintf(&lines, "[-]%s failed: %s\n", name, withheld)
 		} else {
@@ -95,7 +96,7 @@ func serveSum(w http.ResponseWriter, req *http.Request, checks map[string]Checke
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	switch {
 	case len(failed) > 0:
-		logger.Info("healthz check failed", "failed", failed)
+		logger.Info(testcontract.HealthCheckFailed, "failed", failed)
 		w.WriteHeader(http.StatusInternalServerError)
 		fmt.Fprint(w, lines.String(), "healthz check failed\n")
 	case query.Has("verbose"):
@@ -115,7 +116,7 @@ type CheckHandler struct {
 // ServeHTTP implements http.Handler.
 func (h CheckHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if err := h.Checker(req); err != nil {
-		log.FromContext(req.Context()).WithName("healthz").V(1).Info("healthz check failed", "path", req.URL.Path, "error", err.Error())
+		log.FromContext(req.Context()).WithName("healthz").V(1).Info(testcontract.HealthCheckFailed, "path", req.URL.Path, "error", err.Error())
 		http.Error(w, "internal server error: "+withheld, http.StatusInternalServerError)
 		return
 	}
