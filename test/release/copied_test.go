@@ -1,0 +1,88 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// sampleWithSeveralObjects has the shapes of public samples: a document with only a comment, other
+// kinds before and after the operator's, and namespaces that do and do not exist.
+const sampleWithSeveralObjects = `# Only a comment.
+---
+{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {team: blue}}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: before}}
+---
+{apiVersion: notes.example.org/v1, kind: Memo, metadata: {name: first, namespace: kitchen}, spec: {text: milk}}
+---
+{apiVersion: notes.example.org/v1, kind: Memo, metadata: {name: second, namespace: kitchen}, spec: {text: tea}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: after}}
+---
+`
+
+// logStoredObjects is added to the end of the copied test.
+const logStoredObjects = `
+	t.Log("checked:", sample.GetName())
+	for _, obj := range readSampleFile(t) {
+		key := client.ObjectKey{Namespace: cmp.Or(obj.GetNamespace(), "default"), Name: obj.GetName()}
+		must(t, operator.Get(t.Context(), key, obj))
+		t.Log("stored:", client.ObjectKeyFromObject(obj), obj.GetLabels()["team"])
+	}`
+
+// The test file of compat/README.md works as that page says.
+func TestCopiedFile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building a project and starting its clusters takes a minute")
+	}
+	t.Parallel()
+	const withTag = "-tags=operatortest"
+	project := newMigratedProject(t)
+	write(t, project.path(copiedTest), fileOfTheGuide(t))
+	shell(t, project.dir, "go mod tidy")
+
+	t.Run("kubebuilder's targets leave it out", func(t *testing.T) {
+		shell(t, project.dir, `packages=$(go list ./... && go list -tags=e2e ./...) && ! echo "$packages" | grep test/operator`)
+	})
+
+	t.Run("several objects", func(t *testing.T) {
+		write(t, project.path("config/samples/memo.yaml"), sampleWithSeveralObjects)
+		insertAfter(t, project.path(copiedTest), "operator.CheckSpecs(t, sample)", logStoredObjects)
+
+		output := project.mustPass(t, withTag)
+
+		contains(t, output, "CheckSpecs tried ", "checked: first")
+		contains(t, output, "/default blue", "stored: default/before", "stored: kitchen/second", "stored: /after")
+	})
+
+	t.Run("kind without conditions", func(t *testing.T) {
+		crds, err := filepath.Glob(project.path("config/crd/bases/*.yaml"))
+		must(t, err)
+		replaceIn(t, crds[0], "conditions:", "history:")
+
+		output, err := project.goTest(t, []string{withTag})
+
+		equal(t, "has the test failed", err != nil, true)
+		contains(t, output, "the CRD of Memo has no status.conditions", `set readyCondition to ""`)
+
+		replaceIn(t, project.path(copiedTest), `readyCondition = "Ready"`, `readyCondition = ""`)
+
+		contains(t, project.mustPass(t, withTag), "Nothing shows that the sample works", "CheckSpecs tried ")
+	})
+}
+
+// fileOfTheGuide returns the first Go block of compat/README.md.
+func fileOfTheGuide(t *testing.T) string {
+	t.Helper()
+	_, rest, found := strings.Cut(read(t, filepath.Join(repoRoot(t), "compat/README.md")), "```go\n")
+	if !found {
+		t.Fatal("compat/README.md has no Go block")
+	}
+
+	code, _, _ := strings.Cut(rest, "```")
+	return code
+}
