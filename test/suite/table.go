@@ -64,6 +64,15 @@ var table = []group{
 		name: "Other integration tests, and rules", dir: "test",
 		in: inTest | inLong, part: "integration", packages: []string{"./integration/...", "./repository"},
 	},
+	{
+		name: "operatortest with real operators", dir: "test",
+		in: inLong, part: "tools", packages: []string{"./operatortest/internal/rehearsal"},
+	},
+	// Their short form needs no server.
+	{
+		name: "The verdicts of operatortest", dir: "test",
+		in: inTest | inLong, part: "tools", packages: []string{"./operatortest", "./operatortest/internal/..."},
+	},
 	{name: "Tools for tests", dir: "test", packages: everything, in: inLong, part: "tools"},
 	// The long form mostly runs the same explorer on more controllers.
 	{
@@ -71,10 +80,9 @@ var table = []group{
 		in: inLong, part: "tools", race: true, again: true, flags: short,
 	},
 
-	// The linter runs go vet, which would analyse much of Kubernetes for this one package.
 	{
 		name: "Storage engine", dir: "test/apiserver", packages: []string{"./storage/file"},
-		in: inTest | inLong, part: "tools", flags: []string{"-vet=off"},
+		in: inTest | inLong, part: "tools",
 	},
 	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong, part: "tools"},
 	// The long form is too slow with the race detector, and the crash simulation is deterministic.
