@@ -51,7 +51,7 @@ var (
 		all:  true,
 		vet:  "off",
 
-		announcement: "Running the race detector, the checks of released names and data, and chosen long tests.",
+		announcement: "Running the race detector, the checks of released names, and chosen long tests.",
 	}
 
 	// beforeLongMode complements longMode in .ci/full, so that no group runs in both.

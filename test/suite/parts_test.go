@@ -73,12 +73,11 @@ func modeOfPart(t *testing.T, part string) mode {
 }
 
 // The presubmit checks must always include the race detector on the root module, and the tests of
-// compatibility with released APIs and data.
+// compatibility with released APIs.
 func TestGateHasRacesAndReleases(t *testing.T) {
 	for pattern, wantFlags := range map[string]string{
-		"./...":                         "-short -race",
-		"./test/apiparity/released":     "",
-		"./test/apiserver/storage/file": "-short",
+		"./...":                     "-short -race",
+		"./test/apiparity/released": "",
 	} {
 		steps, err := plan(root, gateMode, []string{pattern})
 		must(t, err)
@@ -89,6 +88,16 @@ func TestGateHasRacesAndReleases(t *testing.T) {
 		}
 		flags := steps[0].flags[1:] // the first is always -vet
 		expect.Equal(t, "flags for "+pattern, strings.Join(flags, " "), wantFlags)
+	}
+}
+
+// make test, which is a presubmit check too, opens the data of each release, and tests the verdicts
+// of operatortest.
+func TestShortRunHasStorageAndVerdicts(t *testing.T) {
+	runs := runsOf(t, shortMode)
+
+	for _, dir := range []string{"test/apiserver/storage/file", "test/operatortest/internal/checks"} {
+		expect.Equal(t, "runs of "+dir, runs[dir], 1)
 	}
 }
 
