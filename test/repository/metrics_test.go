@@ -9,20 +9,22 @@ import (
 	"errors"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/manager/metrics"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook"
 )
 
@@ -45,16 +47,14 @@ func TestDashboardMetrics(t *testing.T) {
 	startOperator(t)
 
 	// The parts of the operator register their collectors while they start.
-	harness.Eventually(t, "all metrics are registered", func() error {
+	isComplete := func(context.Context) (bool, error) {
 		described := describedMetrics()
-		var errs []error
-		for _, name := range used {
-			if !described[strings.TrimSuffix(name, "_bucket")] {
-				errs = append(errs, errors.New("no collector describes "+name))
-			}
-		}
-		return errors.Join(errs...)
-	})
+		used = slices.DeleteFunc(used, func(name string) bool { return described[strings.TrimSuffix(name, "_bucket")] })
+		return len(used) == 0, nil
+	}
+	if err := wait.PollUntilContextTimeout(t.Context(), 10*time.Millisecond, time.Minute, true, isComplete); err != nil {
+		t.Errorf("no collector describes %q: %v", used, err)
+	}
 }
 
 // describedMetrics returns the names of the registered metrics, including those without a series.
@@ -78,11 +78,11 @@ func startOperator(t *testing.T) {
 	options := ctrl.Options{}
 	options.Metrics.BindAddress = "0"
 	mgr, err := ctrl.NewManager(servertest.New().Config(), options)
-	harness.Must(t, err)
+	must(t, err)
 
 	doNothing := func(context.Context, ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, nil }
-	harness.Must(t, ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).Complete(reconcile.Func(doNothing)))
-	harness.Must(t, mgr.Add(newWebhookServer(t)))
+	must(t, ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).Complete(reconcile.Func(doNothing)))
+	must(t, mgr.Add(newWebhookServer(t)))
 
 	// The counter of faults is registered with the first one.
 	recovery.NewRecorder("configmap", logr.Discard()).Record(recovery.Predicate, "key", errors.New("planted"))
@@ -99,10 +99,18 @@ func startOperator(t *testing.T) {
 // newWebhookServer returns a server for a free port. Nobody connects, so its certificate is empty.
 func newWebhookServer(t *testing.T) webhook.Server {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	harness.Must(t, err)
+	must(t, err)
 	port := listener.Addr().(*net.TCPAddr).Port
-	harness.Must(t, listener.Close())
+	must(t, listener.Close())
 
 	setCertificate := func(config *tls.Config) { config.Certificates = []tls.Certificate{{}} }
 	return webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: port, TLSOpts: []func(*tls.Config){setCertificate}})
+}
+
+// must stands in for harness.Must, whose import would make the suite build the API server.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
