@@ -101,15 +101,17 @@ func execute(ctx context.Context, stop *stopper, args []string, kubeconfig strin
 // is still running, and its group is not known to have been interrupted.
 func handOn(command *os.Process, sig os.Signal, group *groupWatch) {
 	send := func() { _ = command.Signal(sig) } // it may have exited
+	typed := fromTerminal(sig)
 	switch {
-	case fromTerminal(sig):
 	case sig == os.Interrupt:
 		time.AfterFunc(groupGrace, func() {
-			if !group.takeInterrupt() || !isInOurGroup(command) {
+			// Take a typed interrupt from the watch too, or it would hide a later one.
+			received := group.takeInterrupt() && isInOurGroup(command)
+			if !typed && !received {
 				send()
 			}
 		})
-	default:
+	case !typed:
 		send()
 	}
 }

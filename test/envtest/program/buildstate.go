@@ -22,17 +22,15 @@ const (
 
 // A buildState says how far a build is. It is safe for concurrent use.
 type buildState struct {
-	total atomic.Int64 // the packages to compile, or 0 if that is not known
+	total atomic.Int64 // the packages to compile, or 0 until they are counted
 	begun atomic.Int64 // the packages that the compiler has begun
 }
 
 func (s *buildState) String() string {
 	begun, total := s.begun.Load(), s.total.Load()
 	switch {
-	case total == 0 && begun == 0:
-		return "getting the modules"
 	case total == 0:
-		return fmt.Sprintf("%d packages", begun)
+		return "getting the modules"
 	case begun >= total-1: // The main package counts as uncached even if it needs only a link.
 		return "linking"
 	default:

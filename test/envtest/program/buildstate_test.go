@@ -27,7 +27,6 @@ func TestBuildState(t *testing.T) {
 		{name: "a download", total: 4, output: "go: downloading a v1\n", want: "0% of the packages"},
 		{name: "all packages", total: 2, output: "fmt\nmain\n", want: "linking"},
 		{name: "only the link is missing", total: 1, want: "linking"},
-		{name: "the count has failed", output: "fmt\nos\n", want: "2 packages"},
 	} {
 		var state buildState
 		state.total.Store(tc.total)

@@ -49,24 +49,41 @@ func compile(ctx context.Context, source, target string, machine []string, progr
 	var state buildState
 	stopReports := state.reportTo(progress)
 	defer stopReports()
-	state.total.Store(countUncached(ctx, source, env))
 
-	cmd := exec.CommandContext(ctx, "go", "build", "-v", "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, ".")
-	cmd.Dir, cmd.Env = source, env
+	goCommand := func(args ...string) *exec.Cmd {
+		cmd := exec.CommandContext(ctx, "go", args...)
+		cmd.Dir, cmd.Env = source, env
+		return cmd
+	}
+
+	// This also downloads the modules.
+	var uncached strings.Builder
+	list := goCommand("list", "-deps", "-f={{if .Stale}}{{.ImportPath}}{{end}}", ".")
+	list.Stdout = &uncached
+	if err := runGo(ctx, list, &state); err != nil {
+		return err
+	}
+	state.total.Store(int64(len(strings.Fields(uncached.String()))))
+
+	return runGo(ctx, goCommand("build", "-v", "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, "."), &state)
+}
+
+// runGo runs a go command of the build. Its error ends with the command's last messages.
+func runGo(ctx context.Context, cmd *exec.Cmd, state *buildState) error {
 	said, err := cmd.StderrPipe()
 	if err != nil {
 		return err
 	}
 	var other []string
 	if err = cmd.Start(); err == nil {
-		other = follow(said, &state)
+		other = follow(said, state)
 		err = cmd.Wait()
 	}
 	if err != nil {
 		if ctx.Err() != nil {
 			return fmt.Errorf("build the API server program: %w", context.Cause(ctx))
 		}
-		return fmt.Errorf("build the API server program in %s: %w\n%s", source, err, strings.Join(other, "\n"))
+		return fmt.Errorf("build the API server program in %s: %w\n%s", cmd.Dir, err, strings.Join(other, "\n"))
 	}
 	return nil
 }
@@ -93,14 +110,4 @@ func follow(said io.Reader, state *buildState) (other []string) {
 		}
 	}
 	return other
-}
-
-// countUncached downloads the modules that the build needs, and returns how many of its packages
-// are not in the build cache. It leaves errors to the build, which meets them again.
-func countUncached(ctx context.Context, source string, env []string) int64 {
-	cmd := exec.CommandContext(ctx, "go", "list", "-deps", "-f={{if .Stale}}{{.ImportPath}}{{end}}", ".")
-	cmd.Dir, cmd.Env = source, env
-	cmd.WaitDelay = time.Second
-	packages, _ := cmd.Output()
-	return int64(len(strings.Fields(string(packages))))
 }

@@ -12,7 +12,8 @@ import (
 var quickFlagsFile string
 
 // QuickFlags returns a value for GOFLAGS with which the API server compiles in less time, and runs
-// slightly slower. Do not use it for a benchmark, or for a server that others will download.
+// slightly slower. Do not use it for a program that a benchmark measures, or for a server that
+// others will download.
 func QuickFlags() string {
 	var flags []string
 	for line := range strings.Lines(quickFlagsFile) {
