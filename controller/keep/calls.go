@@ -8,15 +8,18 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 )
 
-// finalizerCalls records the calls of Finalizer and FinalizerUsing during one call of Status. The
-// record is used only to detect and explain mistakes in the reconciler.
+// finalizerCalls records the calls of Finalizer and FinalizerUsing during one call of Status, to
+// detect and explain mistakes in the reconciler. It also records the result of SaveStatus.
 type finalizerCalls struct {
 	id objectID // the object passed to Status
+
+	lastSaveFailed atomic.Bool // the last call of SaveStatus has returned an error
 
 	mu    sync.Mutex
 	names []string  // the finalizer name of each call

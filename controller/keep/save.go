@@ -39,9 +39,17 @@ import (
 // note would wrongly mark the action as done, remove it before you return the error.
 //
 // SaveStatus sets no conditions. So it also works outside Status, for any kind with the status
-// subresource, typed or unstructured. In an object that Status accepts, it repairs the stored
-// conditions that the CRD rejects, as Status does.
+// subresource, typed or unstructured. In an object that Status accepts, it repairs the conditions
+// that the CRD rejects, as Status does.
 func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
+	err := saveWholeStatus(ctx, c, obj)
+	if !apiutil.IsNil(obj) {
+		callsFor(ctx, obj).lastSaveFailed.Store(err != nil)
+	}
+	return err
+}
+
+func saveWholeStatus(ctx context.Context, c client.Client, obj client.Object) error {
 	change, err := statusChangeOf(ctx, c, obj)
 	if err != nil {
 		return err

@@ -144,16 +144,80 @@ func TestWriteAfterAnOutageKeepsTheConditionsOfOthers(t *testing.T) {
 func TestOutageLeavesTheCachedObjectAlone(t *testing.T) {
 	c, site := newReadySite(t)
 	cached := site.DeepCopyObject().(*Site)
-	sharing := interceptor.NewClient(c, interceptor.Funcs{
-		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
-			*obj.(*Site) = *cached
-			return nil
-		},
-	})
-	failing := withStatusWriteHook(sharing, func(context.Context) error { return errWebhookIsDown })
+	failing := withStatusWriteHook(withSharedCache(c, cached), func(context.Context) error { return errWebhookIsDown })
 
 	err := recordTransition(t, failing, site)
 
 	expect.ErrorIs(t, "Status", err, errWebhookIsDown)
 	expect.Equal(t, "cached Ready", readyCondition(cached).Status, metav1.ConditionTrue)
+}
+
+// The same holds for the Ready=False that reports a panic.
+func TestPanicLeavesTheCachedObjectAlone(t *testing.T) {
+	c, site := newReadySite(t)
+	cached := site.DeepCopyObject().(*Site)
+	failing := withStatusWriteHook(withSharedCache(c, cached), func(context.Context) error { return errWebhookIsDown })
+	defer func() {
+		expect.Equal(t, "panic", fmt.Sprint(recover()), "bug")
+		expect.Equal(t, "cached Ready", readyCondition(cached).Status, metav1.ConditionTrue)
+	}()
+
+	must(t, runInStatus(t.Context(), failing, site, func(context.Context) error { panic("bug") }))
+}
+
+// withSharedCache returns a client that reads cached without a deep copy.
+func withSharedCache(c client.WithWatch, cached *Site) client.WithWatch {
+	return interceptor.NewClient(c, interceptor.Funcs{
+		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
+			*obj.(*Site) = *cached
+			return nil
+		},
+	})
+}
+
+// The note of a failed SaveStatus must not follow Ready=False, or the action would never run.
+func TestNoteOfAFailedSaveDoesNotFollowTheRejection(t *testing.T) {
+	tests := map[string]struct {
+		err      error
+		failures int // each case ends just before the write of Ready=False
+	}{
+		"an outage in one reconcile":  {err: errWebhookIsDown, failures: 3},
+		"an outage in two reconciles": {err: errWebhookIsDown, failures: 7},
+		"a denial": {
+			err:      apierrors.NewBadRequest(`admission webhook "a" denied the request: frozen while Ready`),
+			failures: 3,
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			c, site := newReadySite(t)
+			writes, actions := 0, 0
+			failing := withStatusWriteHook(c, func(context.Context) error {
+				writes++
+				if writes <= test.failures {
+					return test.err
+				}
+				return nil
+			})
+			actOnce := func(ctx context.Context) error {
+				if site.Status.Available == 0 {
+					site.Status.Available = 1 // the note
+					if err := keep.SaveStatus(ctx, failing, site); err != nil {
+						return err
+					}
+					actions++
+				}
+				return nil
+			}
+
+			for writes < test.failures && !t.Failed() {
+				expect.ErrorIs(t, "Status", runInStatus(t.Context(), failing, site, actOnce), test.err)
+				site = siteNamed(site.Name)
+				reload(t, c, site)
+			}
+			must(t, runInStatus(t.Context(), failing, site, actOnce))
+
+			expect.Equal(t, "actions", actions, 1)
+		})
+	}
 }

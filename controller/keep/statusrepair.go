@@ -8,8 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"time"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
@@ -20,15 +19,12 @@ import (
 type conditionField struct {
 	condition jsontree.Object
 	name      string
+	stored    []jsontree.Object // the stored conditions of the same type, usually one
 }
 
-// rejectedStoredFields returns the fields of conditions in newStatus that writeErr rejects although
-// they have their stored values. That happens after the CRD has become stricter.
-//
-// A field that the operator has changed is left out. Suppose that the operator builds a condition
-// without a time in each reconcile. Each repair would store a new time, and start another
-// reconcile.
-func rejectedStoredFields(obj client.Object, writeErr error, oldStatus, newStatus jsontree.Object) []conditionField {
+// rejectedFields returns the fields of conditions in newStatus that writeErr rejects. They need not
+// have their stored values: after a repair, the work may set the old, invalid value again.
+func rejectedFields(obj client.Object, writeErr error, oldStatus, newStatus jsontree.Object) []conditionField {
 	causes := rejection.FieldErrors(writeErr)
 	if len(causes) == 0 {
 		return nil
@@ -40,7 +36,8 @@ func rejectedStoredFields(obj client.Object, writeErr error, oldStatus, newStatu
 	var fields []conditionField
 	for _, cause := range causes {
 		field, found := conditionFieldAt(newStatus, cause.Field)
-		if found && field.hasSameValueIn(oldStatus) {
+		if found {
+			field.stored = conditionsOfType(oldStatus, field.conditionType())
 			fields = append(fields, field)
 		}
 	}
@@ -70,28 +67,52 @@ func conditionFieldAt(status jsontree.Object, path string) (field conditionField
 
 func (f conditionField) conditionType() string { return jsontree.StringAt(f.condition, "type") }
 
-// hasSameValueIn reports whether status has a condition of the same type with the same value in
-// this field.
-func (f conditionField) hasSameValueIn(status jsontree.Object) bool {
-	conditions, _ := status["conditions"].([]any)
-	return slices.ContainsFunc(conditions, func(other any) bool {
-		hasSameType := jsontree.StringAt(other, "type") == f.conditionType()
-		return hasSameType && reflect.DeepEqual(jsontree.At(other, f.name), f.condition[f.name])
+func conditionsOfType(status jsontree.Object, conditionType string) []jsontree.Object {
+	var matches []jsontree.Object
+	items, _ := status["conditions"].([]any)
+	for _, item := range items {
+		if condition, ok := item.(jsontree.Object); ok && condition["type"] == conditionType {
+			matches = append(matches, condition)
+		}
+	}
+	return matches
+}
+
+// hasStoredValue reports whether the write leaves this field as it is stored.
+func (f conditionField) hasStoredValue() bool {
+	return slices.ContainsFunc(f.stored, func(stored jsontree.Object) bool {
+		return reflect.DeepEqual(stored[f.name], f.condition[f.name])
 	})
 }
 
-// repairFields gives the fields values that the schema of metav1.Condition allows, and reports
+// transitionTime returns the stored time if the status of the condition is unchanged, and otherwise
+// the current time. A new time in each write would start one reconcile after the other.
+func (f conditionField) transitionTime() string {
+	for _, stored := range f.stored {
+		storedTime := jsontree.StringAt(stored, "lastTransitionTime")
+		if storedTime != "" && stored["status"] == f.condition["status"] {
+			return storedTime
+		}
+	}
+	return time.Now().UTC().Format(time.RFC3339)
+}
+
+// repairRejected gives the fields values that the schema of metav1.Condition allows, and reports
 // whether it has changed any. It never changes the type or the status of a condition, because that
-// would change what the condition says.
-func repairFields(fields []conditionField) (changed bool) {
+// would change what the condition says. Nor does it give a new condition a time: no upgrade has
+// caused that mistake, and the error explains it.
+//
+// A changed reason or message gets the same value as in normalizeChanged. Otherwise SaveStatus and
+// Status would take turns.
+func repairRejected(fields []conditionField) (changed bool) {
 	for _, f := range fields {
 		reason := jsontree.StringAt(f.condition, "reason")
 		message := jsontree.StringAt(f.condition, "message")
 
 		switch {
-		case f.name == "lastTransitionTime" && f.condition[f.name] == nil:
-			f.condition[f.name] = metav1.Now().ToUnstructured()
-		case f.name == "reason" && reason == "":
+		case f.name == "lastTransitionTime" && f.condition[f.name] == nil && len(f.stored) > 0:
+			f.condition[f.name] = f.transitionTime()
+		case f.name == "reason" && reason == "" && f.hasStoredValue():
 			f.condition[f.name] = "Unspecified"
 		case f.name == "reason" && !isValidReason(reason):
 			f.condition[f.name] = invalidReason

@@ -200,20 +200,17 @@ func TestAcceptedConditionsAreNotRepaired(t *testing.T) {
 	expect.Equal(t, "the other conditions", f.stored().Status.Conditions[:2], before)
 }
 
-// Work that builds a condition without a time gets an error. A new time in each reconcile would
-// cause an endless loop.
+// Work that builds a stored condition without a time keeps the repaired one. A new time in each
+// reconcile would cause an endless loop.
 func TestRebuiltConditionIsRepairedOnlyOnce(t *testing.T) {
 	f := newUpgradeFixture(t, mapSchema, bareAvailable)
-	rebuild := func(_ context.Context, site *Site) error {
-		site.Status.Conditions[0] = metav1.Condition{Type: "Available", Status: "True", Reason: "Up"}
-		return nil
-	}
-	f.must(f.reconcile(rebuild))
+	f.must(f.reconcile(rebuildAvailable))
 	versionBefore := f.stored().ResourceVersion
+	writes := f.countStatusWrites()
 
-	err := f.reconcile(rebuild)
+	f.must(f.reconcile(rebuildAvailable))
 
-	f.wantError(err, "meta.SetStatusCondition")
+	expect.Equal(t, "writes", *writes, 0)
 	expect.Equal(t, "resourceVersion", f.stored().ResourceVersion, versionBefore)
 }
 
