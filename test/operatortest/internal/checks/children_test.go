@@ -36,14 +36,14 @@ func TestWhatIsDeleted(t *testing.T) {
 		"named after the sample":       {obj: configMap("main-password", ""), writtenByOperator: true, wantDeleted: true},
 		"with another name":            {obj: configMap("shared", ""), writtenByOperator: true},
 		"only updated by the operator": {obj: configMap("main-input", ""), createdByOthers: true, writtenByOperator: true},
-		"a PVC of its StatefulSet":     {obj: pvc("data-main-0"), createdByOthers: true, wantDeleted: true},
-		"a PVC of another StatefulSet": {obj: pvc("data-main-backup-0"), createdByOthers: true},
+		"a PVC of its StatefulSet":     {obj: pvc("data-main-db-0"), createdByOthers: true, wantDeleted: true},
+		"a PVC of another StatefulSet": {obj: pvc("data-main-0"), createdByOthers: true},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				create := func(o *scriptedOperator) {
-					o.write(&appsv1.StatefulSet{ObjectMeta: named("main")})
+					o.write(&appsv1.StatefulSet{ObjectMeta: named("main-db")})
 					if tc.createdByOthers {
 						o.must(o.cluster.Create(t.Context(), tc.obj))
 					}

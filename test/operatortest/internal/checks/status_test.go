@@ -36,6 +36,8 @@ func TestReadyAndFinal(t *testing.T) {
 		"ready for an earlier spec":    {sample: ready, status: "observedGeneration: 1, " + ready},
 		"ready for an unknown spec":    {sample: ready, status: ready, wantReady: true},
 		"stalled":                      {sample: ready, status: "observedGeneration: 2, " + stalled, wantFinal: true},
+		"stalled for an earlier spec":  {sample: ready, status: "observedGeneration: 1, " + stalled},
+		"an outdated condition":        {sample: ready, status: `conditions: [{type: Ready, status: "True", observedGeneration: 1}]`},
 		"unready, unlike the sample":   {status: `conditions: [{type: Ready, status: "False"}]`},
 		"the conditions of the sample": {sample: deployed, status: deployed, wantReady: true},
 		"without those conditions":     {sample: deployed, status: "observedGeneration: 2"},
