@@ -78,6 +78,25 @@ func TestAcceptedReadyWithoutATimeCausesNoWrite(t *testing.T) {
 	expect.Equal(t, "writes", *writes, 0)
 }
 
+// Status must not restore a time that SaveStatus has removed, or they would take turns forever.
+func TestSavedConditionWithoutATimeComesToRest(t *testing.T) {
+	for _, newSchema := range []string{oldSchema, atomicSchema, mapSchema} {
+		t.Run(newSchema, func(t *testing.T) {
+			f := newUpgradeFixture(t, newSchema, `{"type":"Available","status":"True",`+oldTime+`}`)
+			rebuildAndSave := func(ctx context.Context, site *Site) error {
+				f.must(rebuildAvailable(ctx, site))
+				return keep.SaveStatus(ctx, f.client, site)
+			}
+			f.must(f.reconcile(rebuildAndSave))
+			versionBefore := f.stored().ResourceVersion
+
+			f.must(f.reconcile(rebuildAndSave))
+
+			expect.Equal(t, "resourceVersion", f.stored().ResourceVersion, versionBefore)
+		})
+	}
+}
+
 // If the provider has done nothing, External restores its condition, even an incomplete one.
 func TestExternalRestoresAnOldCondition(t *testing.T) {
 	f := newUpgradeFixture(t, mapSchema, oldReady, `{"type":"Created","status":"True","reason":"Found","message":""}`)
