@@ -38,34 +38,49 @@ func (c *specCheck) countOtherObjects(ctx context.Context) int {
 }
 
 // checkCanGoOn is for an operator that was never idle, both with the sample's spec and in the
-// reaction to a variant. It returns errNeverIdle with the likely cause, or nil if the operator only
-// seems to poll other objects.
+// reaction to a variant. It returns errNeverIdle with the likely cause, unless the operator seems
+// to poll other objects. In that case, it sets wentOnBusy.
 func (c *specCheck) checkCanGoOn(withVariant reaction) error {
-	if loop, found := c.loggedLoop(); found {
-		advice := describeLoop(loop)
-		if strings.Contains(loop.Remedy, "RequeueAfter") {
-			advice += " " + busyAdvice // the log does not say why the reconciler asks to run again
-		}
-		return fmt.Errorf("%w. %s", errNeverIdle, advice)
-	}
-	if c.otherObjects == 0 {
-		return fmt.Errorf("%w. %s", errNeverIdle, busyAdvice)
+	hasTime := time.Since(c.beganAt) < maxBusyTime && deadline.Limit(timeToFinish) == timeToFinish
+	if !hasTime || !withVariant.hadTurn {
+		return fmt.Errorf("%w. %s", errNeverIdle, c.whyBusy())
 	}
 
-	hasTime := time.Since(c.beganAt) < maxBusyTime && deadline.Limit(timeToFinish) == timeToFinish
-	if hasTime && withVariant.hadTurn {
-		return nil
-	}
-	return fmt.Errorf("%w. %s If it polls the other objects of this kind, call CheckSpecs before you create them",
-		errNeverIdle, busyAdvice)
+	c.wentOnBusy = true
+	return nil
 }
 
-// warnOfLoop reports a loop of the sample that has not stopped the check. Two writers that take
-// turns can each be idle half of the time.
-func (c *specCheck) warnOfLoop() {
+// warnIfRestless is for a check that a busy operator has not stopped.
+func (c *specCheck) warnIfRestless() {
+	// The metrics do not name objects, so a loop of the sample can look like the polling of others.
+	if c.wentOnBusy {
+		c.report.warnf("was checked while the operator was never idle, so CheckSpecs may have missed a mistake. %s", c.whyBusy())
+		return
+	}
+
+	// Two writers that take turns can each be idle half of the time.
 	if loop, found := c.loggedLoop(); found && c.isOfSample(loop) && !c.sample.becameQuiet {
 		c.report.warnf("is reconciled again and again. %s", describeLoop(loop))
 	}
+}
+
+// whyBusy returns the likely reasons why the operator is never idle, with their remedies.
+func (c *specCheck) whyBusy() string {
+	var reasons []string
+	if c.otherObjects > 0 {
+		reasons = append(reasons, "If it polls the other objects of this kind, call CheckSpecs before you create them.")
+	}
+
+	loop, found := c.loggedLoop()
+	if found {
+		reasons = append(reasons, describeLoop(loop))
+	}
+
+	// Another object's loop may have ended, and the log does not say why a reconciler requeues.
+	if !found || !c.isOfSample(loop) || strings.Contains(loop.Remedy, "RequeueAfter") {
+		reasons = append(reasons, busyAdvice)
+	}
+	return strings.Join(reasons, " ")
 }
 
 // loggedLoop returns the first loop that the operator has logged for the sample, or else for any

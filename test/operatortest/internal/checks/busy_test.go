@@ -10,6 +10,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
 )
 
+// wentOnBusy is the warning of a check that has not stopped for a busy operator.
+const wentOnBusy = "^was checked while the operator was never idle"
+
 // An operator that is never idle because it polls other objects gets all variants, as long as each
 // has its turn in the queue and the test has the time.
 func TestPolledObjects(t *testing.T) {
@@ -44,7 +47,29 @@ func TestPolledObjects(t *testing.T) {
 			before:       goTestTimesOutIn(time.Minute),
 			wantWarnings: []string{stopped},
 		},
-		{name: "a correct operator", script: script{polledSites: 30}, wantNote: triedAll},
+		{
+			name:         "the status shows that the variant was not reconciled",
+			script:       script{ignores: isVariant, polledSites: 30},
+			wantWarnings: []string{stopped},
+			wantNote:     "tried 1 of 4 ",
+		},
+		{
+			name:        "a panic, after a loop of another object",
+			script:      script{reconcile: when(isProtected, panics), polledSites: 30},
+			before:      func(o *scriptedOperator) { o.loops = []operatorlog.Loop{{Object: "default/other-1"}} },
+			wantFailure: lastVariantPanics,
+		},
+		{
+			name:         "a loop that is not logged",
+			script:       script{reconcile: inOrder(deploy, requeuesAfter(0)), polledSites: 1},
+			wantWarnings: []string{wentOnBusy},
+		},
+		{name: "a correct operator", script: script{polledSites: 30}, wantWarnings: []string{wentOnBusy}, wantNote: triedAll},
+		{
+			name:     "the other object is not polled",
+			before:   func(o *scriptedOperator) { o.must(o.cluster.Create(o.t.Context(), &site{ObjectMeta: named("other")})) },
+			wantNote: triedAll,
+		},
 	})
 }
 
@@ -67,7 +92,7 @@ func TestLoggedLoop(t *testing.T) {
 			name:         "there are other objects too",
 			script:       script{reconcile: inOrder(deploy, requeuesAfter(0)), polledSites: 1},
 			before:       logsLoop,
-			wantWarnings: []string{"^stopped CheckSpecs early: .*" + loop},
+			wantWarnings: []string{wentOnBusy + ".*" + loop},
 		},
 		{
 			name:         "the worker is idle during the other writer's turn",

@@ -6,6 +6,7 @@ package checks
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
@@ -143,6 +145,9 @@ func (o *scriptedOperator) endReconcile() {
 	}
 
 	o.failures = append(o.failures, loggedError{text: o.resultErr.Error(), at: time.Now()})
+	if errors.Is(o.resultErr, reconcile.TerminalError(nil)) {
+		return
+	}
 	o.requeueAfter(o.backoff)
 	o.backoff *= 2
 }

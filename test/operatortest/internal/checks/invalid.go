@@ -13,8 +13,9 @@ import (
 )
 
 // checkChildrenAreValid returns an error if the operator could not create a child of the object
-// that was created at createdAt, because the child is invalid.
-func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, createdAt time.Time) error {
+// that was created at createdAt, because the child is invalid. earlierFailures is the number of
+// errors that had been logged for its name by then.
+func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, createdAt time.Time, earlierFailures int) error {
 	rejected, err := c.rejectedChildren(ctx, now.snapshot, createdAt)
 	if err != nil {
 		return err
@@ -23,7 +24,7 @@ func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, cre
 		return fmt.Errorf("the API server rejects the child %s", rejected[0])
 	}
 
-	problem, err := c.namelessChild(ctx, now)
+	problem, err := c.namelessChild(ctx, now, earlierFailures)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@
 package checks
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
@@ -130,14 +132,45 @@ func TestNamelessChildWithoutACondition(t *testing.T) {
 			wantFailure: failure,
 		},
 		{
-			name:   "the name arrives later, while another object succeeds",
-			script: script{reconcile: when(lacksAccount, atFirst(8*time.Second, fails(noName))), polledSites: 1},
-			except: []string{"spec.image", "spec.protected"},
+			name:         "the name arrives later, while another object succeeds",
+			script:       script{reconcile: when(lacksAccount, atFirst(8*time.Second, fails(noName))), polledSites: 1},
+			except:       []string{"spec.image", "spec.protected"},
+			wantWarnings: []string{wentOnBusy},
 		},
 		{
-			name:     "the sample has the error too, while another object succeeds",
-			script:   script{reconcile: inOrder(deploy, fails(noName)), polledSites: 1},
-			wantNote: triedAll,
+			name:         "the sample has the error too, while another object succeeds",
+			script:       script{reconcile: inOrder(deploy, fails(noName)), polledSites: 1},
+			wantWarnings: []string{wentOnBusy},
+			wantNote:     triedAll,
+		},
+	})
+}
+
+// A terminal error does not recur, so only the status shows whether the child has got its name.
+func TestNamelessChildInATerminalError(t *testing.T) {
+	givesUp := func(*scriptedOperator, *site) error { return reconcile.TerminalError(errors.New(noName)) }
+	givesUpWithoutStatus := func(o *scriptedOperator, s *site) error {
+		if lacksAccount(s) {
+			return givesUp(o, s)
+		}
+		return nil
+	}
+
+	runCases(t, checkSpecs, []verdictCase{
+		{
+			name:        "the object stays unready",
+			script:      script{reconcile: when(lacksAccount, givesUp)},
+			wantFailure: "^without spec.account: a child is invalid: terminal error: " + noName,
+		},
+		{
+			name:         "the kind has no status",
+			script:       script{reconcile: givesUpWithoutStatus},
+			wantWarnings: []string{"^may lack a child if an optional field is left out: terminal error: " + noName},
+		},
+		{name: "an event brings the name", script: script{reconcile: when(lacksAccount, atFirst(4*time.Second, givesUp))}},
+		{
+			name:   "the error is an earlier variant's",
+			script: script{reconcile: when(isVariant, when(hasInventedImage, givesUp), when(lacksAccount, reportsUnready))},
 		},
 	})
 }

@@ -5,9 +5,13 @@ package checks
 
 import (
 	"context"
+	"errors"
 	"regexp"
+	"strings"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
 // namelessWrite matches the errors of package keep and of the client for a child without a name or
@@ -20,7 +24,7 @@ var namelessWrite = regexp.MustCompile(
 
 // namelessChild returns the operator's error about a child without a name or a namespace, or "" if
 // there is none. The request for such a child is never sent, so the audit log does not have it.
-func (c *specCheck) namelessChild(ctx context.Context, now reaction) (string, error) {
+func (c *specCheck) namelessChild(ctx context.Context, now reaction, earlierFailures int) (string, error) {
 	if namelessWrite.MatchString(c.sample.status().String()) || namelessWrite.MatchString(c.sample.lastingError) {
 		return "", nil // this variant is not the cause
 	}
@@ -42,6 +46,10 @@ func (c *specCheck) namelessChild(ctx context.Context, now reaction) (string, er
 		return "", nil
 	}
 
+	if strings.Contains(c.failures().Latest, terminalPrefix) {
+		return c.unresolvedTerminalError(ctx, earlierFailures)
+	}
+
 	// The error must last, because the name may come from a status that is filled in a moment later.
 	lasting, err := c.lastingError(ctx, now.snapshot)
 	if err == nil && lasting == "" && !c.toleratesNameless {
@@ -52,6 +60,29 @@ func (c *specCheck) namelessChild(ctx context.Context, now reaction) (string, er
 		return "", err
 	}
 	return lasting, nil
+}
+
+// terminalPrefix is what reconcile.TerminalError puts before the text of an error.
+var terminalPrefix = reconcile.TerminalError(errors.New("")).Error()
+
+// unresolvedTerminalError returns the object's latest error, which is not retried, unless an event
+// makes the object ready within longWait. It only warns if readiness cannot be expected or seen.
+func (c *specCheck) unresolvedTerminalError(ctx context.Context, earlierFailures int) (string, error) {
+	sample := c.sample.status()
+	last, err := c.waitAtMost(ctx, longWait, "a reconcile has failed", func(now snapshot) bool { return now.isReady(sample) })
+	latest := c.failures()
+	if err != nil || latest.Count == earlierFailures || !namelessWrite.MatchString(latest.Latest) {
+		return "", ignoreTolerable(err)
+	}
+
+	if !sample.showsProgress() || sample.isKnownUnready() || c.staysUnready {
+		c.report.warnf("may lack a child if an optional field is left out: %s", latest.Latest)
+		return "", nil
+	}
+	if last.isReady(sample) {
+		return "", nil
+	}
+	return latest.Latest, nil
 }
 
 // recurringError returns the object's latest error if a reconcile fails during longWait, and again

@@ -131,6 +131,7 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 	}
 
 	createdAt := time.Now()
+	earlierFailures := c.failures().Count
 	err = c.create(ctx, v.Spec, before.writes)
 	if errors.Is(err, errRejected) {
 		return outcome{rejection: err}, nil
@@ -156,7 +157,7 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 
 	// An invented value may rightly make a child invalid, such as the pull policy "invented".
 	if v.OnlyOmits {
-		if err := c.checkChildrenAreValid(ctx, after, createdAt); err != nil {
+		if err := c.checkChildrenAreValid(ctx, after, createdAt, earlierFailures); err != nil {
 			return result, err
 		}
 	}
