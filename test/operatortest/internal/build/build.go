@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/wherry-dev/wherry/internal/testbuild"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
@@ -79,7 +80,7 @@ func (b *Builder) Build(ctx context.Context) error {
 
 	binDir := "bin"
 	if b.project.Layout.IsMigrated() {
-		flag, err := project.TestBuildFlag(ctx, b.project.Dir)
+		flag, err := testBuildFlag(ctx, b.project.Dir)
 		if err != nil {
 			return err
 		}
@@ -114,4 +115,12 @@ func explainBuild(err error, exe executable) error {
 		return fmt.Errorf("a type is missing its DeepCopy methods: run make generate\n%w", err)
 	}
 	return err
+}
+
+// testBuildFlag returns the flag for go build that adds the tag of package testbuild. The flag
+// replaces one in GOFLAGS, so it repeats the tags from there.
+func testBuildFlag(ctx context.Context, dir string) (string, error) {
+	const format = `{{range context.BuildTags}}{{.}},{{end}}`
+	ownTags, err := process.Output(ctx, dir, "go", "list", "-buildvcs=false", "-f", format, "errors")
+	return "-tags=" + strings.TrimSpace(string(ownTags)) + testbuild.Tag, err
 }

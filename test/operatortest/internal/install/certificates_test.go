@@ -4,8 +4,10 @@
 package install
 
 import (
+	"bytes"
 	"encoding/base64"
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -88,7 +90,7 @@ func TestCertificateFollowsTheOperatorsCA(t *testing.T) {
 		files       keyPair
 		wantTrusted bool
 	}{
-		"Secret":                 {secret: map[string][]byte{"tls.crt": chain, "tls.key": key}, wantTrusted: true},
+		"Secret":                 {secret: map[string][]byte{"tls.crt": chain, "tls.key": key, "ca.crt": chain}, wantTrusted: true},
 		"Secret with other keys": {secret: map[string][]byte{"cert": chain, "key": key}, wantTrusted: true},
 		"files":                  {files: keyPair{chain: chain, key: key}, wantTrusted: true},
 		"no private key":         {secret: map[string][]byte{"tls.crt": chain}},
@@ -110,6 +112,10 @@ func TestCertificateFollowsTheOperatorsCA(t *testing.T) {
 			harness.Must(t, installer.SyncCertificate(t.Context()))
 
 			expect.Equal(t, "trusted with the operator's CA", trustsServedFiles(installer, configuration), tc.wantTrusted)
+			for file, value := range tc.secret {
+				mounted, _ := os.ReadFile(filepath.Join(installer.options.CertDir, file))
+				expect.Equal(t, file+" is copied", bytes.Equal(mounted, value), tc.wantTrusted)
+			}
 		})
 	}
 }

@@ -7,13 +7,17 @@ import (
 	"crypto/tls"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"k8s.io/client-go/util/cert"
 )
 
 // A keyPair may be a chain of certificates and its private key, in PEM.
-type keyPair struct{ chain, key []byte }
+type keyPair struct {
+	chain, key []byte
+	secret     map[string][]byte // all values of the Secret that has them, or nil
+}
 
 // readKeyPair returns the contents of two files. A missing file gives a pair that nobody trusts.
 func readKeyPair(certFile, keyFile string) keyPair {
@@ -36,12 +40,26 @@ func (p keyPair) isTrustedBy(webhooks []Webhook) bool {
 	return !slices.ContainsFunc(webhooks, rejects)
 }
 
-// write replaces the two files by renaming, so that the operator never reads half of one. The
-// certificate comes last, because that is the file for which an operator waits.
+// write writes the two files, and the other values of the Secret beside them. The certificate comes
+// last, because that is the file for which an operator waits.
 func (p keyPair) write(certFile, keyFile string) error {
-	const suffix = ".new"
-	if err := errors.Join(os.WriteFile(certFile+suffix, p.chain, 0o600), os.WriteFile(keyFile+suffix, p.key, 0o600)); err != nil {
+	for name, value := range p.secret {
+		file := filepath.Join(filepath.Dir(certFile), name)
+		if file == certFile {
+			continue
+		}
+		if err := replaceFile(file, value); err != nil {
+			return err
+		}
+	}
+	return errors.Join(replaceFile(keyFile, p.key), replaceFile(certFile, p.chain))
+}
+
+// replaceFile writes by renaming, so that the operator never reads half of the file.
+func replaceFile(file string, content []byte) error {
+	temporary := file + "~"
+	if err := os.WriteFile(temporary, content, 0o600); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(keyFile+suffix, keyFile), os.Rename(certFile+suffix, certFile))
+	return os.Rename(temporary, file)
 }

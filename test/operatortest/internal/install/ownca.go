@@ -88,7 +88,7 @@ func (i *Installer) keyPairsOfOperator(ctx context.Context) ([]keyPair, error) {
 	for _, secret := range secrets.Items {
 		for _, chain := range secret.Data {
 			for _, key := range secret.Data {
-				pairs = append(pairs, keyPair{chain: chain, key: key})
+				pairs = append(pairs, keyPair{chain: chain, key: key, secret: secret.Data})
 			}
 		}
 	}

@@ -23,6 +23,8 @@ const (
 type Scrape struct {
 	Activity Activity
 	Panics   Panics
+	// Controllers is the number of controllers, whether or not they have started.
+	Controllers int
 	// NotStarted has the sorted names of the controllers that have no workers yet, because they are
 	// waiting for leadership or for their caches.
 	NotStarted []string
@@ -54,6 +56,7 @@ func Parse(text []byte) (Scrape, error) {
 
 	scrape := Scrape{Activity: activityIn(all), Panics: panicsIn(all)}
 	for controller, count := range all.byController(workers) {
+		scrape.Controllers++
 		if count == 0 {
 			scrape.NotStarted = append(scrape.NotStarted, controller)
 		}

@@ -6,7 +6,9 @@ package project
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
@@ -104,7 +106,23 @@ func usesCertManager(objects []*unstructured.Unstructured) bool {
 			if neverConverts(object) && FindCertificate(objects, source) == nil {
 				continue
 			}
-			if source != "" || slices.Contains(certified, HostOf(hook)) {
+			if source != "" || slices.Contains(certified, HostOf(hook)) || mountsWebhookCertificate(objects) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mountsWebhookCertificate reports whether a workload mounts the Secret of a Certificate that is not
+// for metrics. If kubebuilder's replacements are commented out, nothing else ties it to the webhooks.
+func mountsWebhookCertificate(objects []*unstructured.Unstructured) bool {
+	isForMetrics := func(name string) bool { return strings.Contains(name, "metrics") }
+	secrets := slices.DeleteFunc(certificateSecrets(objects), isForMetrics)
+
+	for _, object := range objects {
+		for _, volume := range As[appsv1.Deployment](object).Spec.Template.Spec.Volumes { // a DaemonSet has the same field
+			if volume.Secret != nil && slices.Contains(secrets, volume.Secret.SecretName) {
 				return true
 			}
 		}

@@ -5,6 +5,7 @@ package project
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -49,6 +50,7 @@ func crdWith(versions string) string {
 // A migrated project can get its CA from anywhere. But one that relies on cert-manager must give the
 // CA to each webhook that is called, because it would fail in a real cluster otherwise.
 func TestWhereTheCAComesFrom(t *testing.T) {
+	withPlaceholder := strings.Replace(servingCertificate, "hooks.default", "SERVICE_NAME.SERVICE_NAMESPACE", 1)
 	withCertManager := servingCertificate + webhookWith(InjectCAFrom+": default/a")
 	for name, tc := range map[string]struct {
 		manifests               string
@@ -66,6 +68,7 @@ func TestWhereTheCAComesFrom(t *testing.T) {
 		"CRD with one version":          {manifests: withCertManager + crdWith("{name: v1}")},
 		"CRD with two versions":         {manifests: withCertManager + crdWith("{name: v1}, {name: v2}"), wantErr: "gets no CA"},
 		"misspelt Secret":               {manifests: servingCertificate + webhookWith(injectCAFromSecret+": default/b"), wantErr: "gets no CA"},
+		"replacements commented out":    {manifests: withPlaceholder + webhookWith(""), wantErr: "gets no CA"},
 		"missing Certificate":           {manifests: webhookWith(InjectCAFrom + ": default/a"), wantErr: "not in the manifests"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -81,5 +84,38 @@ func TestWhereTheCAComesFrom(t *testing.T) {
 			expect.Equal(t, "has its own CA", p.HasOwnCA, tc.wantOwnCA)
 			expect.Equal(t, "the operator fills the Secret", p.OperatorFillsSecret(), tc.wantOperator)
 		})
+	}
+}
+
+// The test's own CA must not hide that a real cluster may get none.
+func TestWarningWithoutASourceOfTheCA(t *testing.T) {
+	plain := webhookWith("")
+	withBundle := func(value string) string {
+		return strings.Replace(plain, "{service:", "{caBundle: "+value+", service:", 1)
+	}
+	roleWith := func(verb string) string {
+		return "\n---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: a}, " +
+			"rules: [{apiGroups: [admissionregistration.k8s.io], resources: ['*'], verbs: [" + verb + "]}]}"
+	}
+
+	for name, tc := range map[string]struct {
+		manifests    string
+		wantWarnings int
+	}{
+		"nothing":        {manifests: plain, wantWarnings: 1},
+		"placeholder":    {manifests: withBundle("Cg=="), wantWarnings: 1},
+		"right to read":  {manifests: plain + roleWith("get"), wantWarnings: 1},
+		"right to write": {manifests: plain + roleWith("patch")},
+		"caBundle":       {manifests: withBundle("Y2E=")},
+		"Job":            {manifests: plain + job},
+		"OpenShift":      {manifests: webhookWith("service.beta.openshift.io/inject-cabundle: 'true'")},
+		"never called":   {manifests: crdWith("{name: v1}")},
+	} {
+		dir := newStubProject(t, projectFiles{"main.go": mainWithManager, "rendered.yaml": operatorWithService + tc.manifests})
+
+		p, err := Read(t.Context(), dir)
+
+		harness.Must(t, err)
+		expect.Equal(t, name+": warnings", len(p.Warnings()), tc.wantWarnings)
 	}
 }

@@ -23,9 +23,9 @@ var addressFlags = map[string]string{
 }
 
 // takesAddressFlags reports whether ./cmd may be a program that accepts addressFlags. It reads the
-// source first, which is quicker and safer than asking the program. In doubt it returns true,
+// source, because running an unknown program could reach a real cluster. In doubt it returns true,
 // since earlier releases passed the flags to every project.
-func takesAddressFlags(ctx context.Context, dir string, rendered []byte) bool {
+func takesAddressFlags(ctx context.Context, dir string) bool {
 	// This settles it for the usual project from wherry new, without a call of go list.
 	mainFile, _ := os.ReadFile(filepath.Join(dir, "cmd", "main.go"))
 	if namesAddressFlags(string(mainFile)) {
@@ -63,12 +63,7 @@ func takesAddressFlags(ctx context.Context, dir string, rendered []byte) bool {
 	if hasUsualFlags && strings.Contains(own, "UnknownFlags") {
 		return true
 	}
-	if namesAddressFlags(all) {
-		return true
-	}
-
-	// The program may compute the names. One without any such flag might ignore --help, and start.
-	return strings.Contains(all, "bind-address") && fitsScaffold(dir, rendered) && helpListsAddressFlags(ctx, dir)
+	return namesAddressFlags(all)
 }
 
 // probeFlagDefinition matches a call such as StringVar(&address, "health-probe-bind-address", ...)

@@ -41,7 +41,7 @@ func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project
 	}
 	p.Layout.MigratedMain = mainFile(main, dir)
 	p.Source = rendered.source
-	p.Warning = rendered.warning
+	p.sourceWarning = rendered.warning
 	return p, nil
 }
 
@@ -70,7 +70,7 @@ func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
 		return nil, append(errs, err)
 	}
 	container, containerErr := operatorContainer(objects)
-	namespace := releaseNamespace(objects, container, rendered.text)
+	namespace := releaseNamespace(objects, container, rendered)
 	setNamespaces(objects, namespace)
 
 	errs = append(errs, checkCertificates(objects)...)
@@ -82,7 +82,7 @@ func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
 		return nil, append(errs, err)
 	}
 
-	p.releaseNamespace = namespace
+	p.ReleaseNamespace = namespace
 	p.allowsUncalledHooks = true
 	p.HasOwnCA = slices.ContainsFunc(objects, hasServiceHooks) && !usesCertManager(objects)
 	return p, append(errs, p.findServices(), checkCommand(p.Pod.Container.Command))

@@ -65,7 +65,8 @@ func checkUsesWherry(packages []*goPackage) error {
 	for _, p := range filter(packages, linksManager) {
 		switch {
 		case !p.dependsOn(wherry + "/manager"):
-			return errors.New("the operator still uses controller-runtime: run wherry migrate on the project")
+			return errors.New("the operator still uses controller-runtime: run wherry migrate on the project. " +
+				"If it has the address flags of wherry new, but computes their names, name them in a comment instead")
 		case !p.dependsOn(wherry + "/internal/testbuild"):
 			return errors.New("the operator uses an older Wherry than its test: run wherry upgrade in the project")
 		}

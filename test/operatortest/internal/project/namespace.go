@@ -18,7 +18,7 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 	if p.PrerequisiteFile(object) != "" {
 		return cmp.Or(object.GetNamespace(), metav1.NamespaceDefault) // as with kubectl
 	}
-	return cmp.Or(object.GetNamespace(), p.releaseNamespace)
+	return cmp.Or(object.GetNamespace(), p.ReleaseNamespace)
 }
 
 // helmOutput matches the comment that helm template puts above each object, and the usual labels of
@@ -28,14 +28,18 @@ var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: 
 // releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
 // helm install, which takes it from a flag or from the user's kubeconfig. It shows only where the
 // chart must write it out, such as in the subjects of a binding.
-func releaseNamespace(objects []*unstructured.Unstructured, container string, text []byte) string {
+func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering) string {
+	if rendered.source == defaultOverlay {
+		return metav1.NamespaceDefault // it is no chart, so a guess could only hide a mistake
+	}
+
 	p := &Project{Objects: objects}
 	if p.findOperator(container) != nil {
 		return metav1.NamespaceDefault // the caller reports the missing operator
 	}
 
 	if p.Pod.Namespace != "" {
-		if helmOutput.Match(text) || p.Has(rbacv1.ServiceAccountKind, "", p.Pod.Account) {
+		if helmOutput.Match(rendered.text) || p.Has(rbacv1.ServiceAccountKind, "", p.Pod.Account) {
 			return p.Pod.Namespace
 		}
 		return metav1.NamespaceDefault // as with kubectl

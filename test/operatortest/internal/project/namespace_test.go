@@ -31,6 +31,7 @@ func TestNamespaceOfAChart(t *testing.T) {
 		"Deployment in no chart":      {manifests: inOwnNamespace, wantPod: "own", wantRole: "default"},
 	} {
 		p, err := Read(t.Context(), newStubProject(t, projectFiles{
+			"Makefile":                  renderRule,
 			"main.go":                   mainWithManager,
 			"rendered.yaml":             role + tc.manifests,
 			"test/prerequisites/a.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: a}}",
@@ -41,4 +42,15 @@ func TestNamespaceOfAChart(t *testing.T) {
 		expect.Equal(t, name+": namespace of the Role", p.NamespaceOf(p.Objects[0]), tc.wantRole)
 		expect.Equal(t, name+": the prerequisite is in default", p.Has("Secret", "default", "a"), true)
 	}
+}
+
+// config/default is no chart, so a binding for another namespace must stay the mistake that it is.
+func TestNamespaceOfKustomizeIsNotGuessed(t *testing.T) {
+	manifests := deploymentWith("{name: manager}") + "---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, " +
+		"metadata: {name: a}, subjects: [{kind: ServiceAccount, name: default, namespace: typo}]}"
+
+	p, err := Read(t.Context(), newStubProject(t, projectFiles{"main.go": mainWithManager, "rendered.yaml": manifests}))
+
+	harness.Must(t, err)
+	expect.Equal(t, "namespace of the pod", p.Pod.Namespace, "default")
 }

@@ -31,11 +31,11 @@ type Project struct {
 	HasOwnCA bool
 	// Source says where a migrated project's manifests are from, such as "make render".
 	Source string
-	// Warning says why that may not be the source that the user expects, or is empty.
-	Warning string
+	// ReleaseNamespace is the namespace for the objects that a migrated project ships without one.
+	ReleaseNamespace string
 
+	sourceWarning       string   // says why Source may not be what the user expects, or is empty
 	allowsUncalledHooks bool     // see CalledHooks
-	releaseNamespace    string   // for the shipped objects that have none; empty unless migrated
 	certificateSecrets  []string // the names of the Secrets that cert-manager would write
 	prerequisiteFiles   map[*unstructured.Unstructured]string
 }

@@ -17,7 +17,7 @@ import (
 // counts as migrated from controller-runtime, and gets the build that package testbuild describes.
 func Read(ctx context.Context, dir string) (*Project, error) {
 	rendered := makeRender(ctx, dir)
-	if errors.Is(rendered.err, errNoRenderTarget) || !takesAddressFlags(ctx, dir, rendered.text) {
+	if errors.Is(rendered.err, errNoRenderTarget) || !takesAddressFlags(ctx, dir) {
 		return readMigrated(ctx, dir, rendered.orDefaultOverlay(ctx, dir))
 	}
 	if rendered.err != nil {

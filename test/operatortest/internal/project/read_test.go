@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// These tests read projects of a few lines, whose libraries are empty stubs. Little is compiled.
+// These tests read projects of a few lines, whose libraries are empty stubs. Nothing is compiled.
 // TestMigratedOperator in test/release runs a real operator.
 
 // projectFiles maps paths in a project to their contents. An empty text removes a file.
@@ -30,19 +30,6 @@ const (
 		"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }"
 	renderRule = "render:\n\t@cat rendered.yaml\n"
 )
-
-const mainWithComputedFlags = `package main
-
-import ("flag"; _ "sigs.k8s.io/controller-runtime")
-
-func main() {
-	for _, server := range []string{"webhook", "metrics", "health-probe"} {
-		for _, setting := range []string{"-host", "-port", "-secure", "-bind-address"} {
-			flag.String(server+setting, "", "")
-		}
-	}
-	flag.Parse()
-}`
 
 // inOwnNamespace is the operator's Deployment in the namespace "own".
 var inOwnNamespace = strings.Replace(deploymentWith("{name: manager}"), "name: operator", "name: operator, namespace: own", 1)
@@ -145,22 +132,12 @@ func TestHowAProjectIsRun(t *testing.T) {
 			wantMain: withFlags,
 		},
 		{
-			name:     "computed names that only the help shows",
-			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithComputedFlags, "rendered.yaml": inOwnNamespace},
-			wantMain: withFlags,
-		},
-		{
-			name: "computed names, of which one is missing",
+			name: "flags with computed names, and webhooks without cert-manager",
 			files: projectFiles{
 				"Makefile":      renderRule,
-				"cmd/main.go":   strings.Replace(mainWithComputedFlags, "-host", "-name", 1),
-				"rendered.yaml": inOwnNamespace,
+				"cmd/main.go":   mainWithManager + `; var _ = server + "-bind-address"`,
+				"rendered.yaml": operatorWithService + webhookWith(""),
 			},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name:     "computed names, and a chart without namespaces",
-			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithComputedFlags},
 			wantMain: "cmd/main.go",
 		},
 		{

@@ -47,15 +47,31 @@ func makeRender(ctx context.Context, dir string) rendering {
 var noRenderRule = regexp.MustCompile("(?m)^g?make: \\*\\*\\* No rule to make target [`']render'\\.")
 
 // lacksRenderTarget asks make instead of reading the Makefile, because the target can be in an
-// included file. It turns off the built-in rules, one of which would copy a render.sh to render.
+// included file.
 func lacksRenderTarget(ctx context.Context, dir string) bool {
-	cmd := exec.CommandContext(ctx, "make", "--dry-run", "--no-builtin-rules", "render")
-	cmd.Dir = dir
-	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=", "MAKELEVEL=0", "LC_ALL=C") // make translates its errors
-	cmd.WaitDelay = process.OutputDelay
-
-	answer, err := cmd.CombinedOutput()
+	answer, err := dryRunRender(ctx, dir)
 	return errors.Is(err, exec.ErrNotFound) || noRenderRule.Match(answer)
+}
+
+// implicitRender matches the entry for render in make's data base if it has neither prerequisites
+// nor a recipe of its own. Only then does make search for an implicit rule.
+var implicitRender = regexp.MustCompile(`(?m)^render:\n(#.*\n)*#\s+Implicit rule search has been done`)
+
+// isRenderImplicit reports whether make accepts render only because of a pattern rule, or because a
+// directory has that name.
+func isRenderImplicit(ctx context.Context, dir string) bool {
+	answer, err := dryRunRender(ctx, dir, "--print-data-base")
+	return err == nil && implicitRender.Match(answer)
+}
+
+// dryRunRender returns what a dry run of make render prints. It turns off the built-in rules, one of
+// which would copy a render.sh to render.
+func dryRunRender(ctx context.Context, dir string, flags ...string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, "make", append(flags, "--dry-run", "--no-builtin-rules", "render")...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=", "MAKELEVEL=0", "LC_ALL=C") // make translates its output
+	cmd.WaitDelay = process.OutputDelay
+	return cmd.CombinedOutput()
 }
 
 // orDefaultOverlay returns the result of make render, or that of config/default if there is no such
@@ -70,7 +86,7 @@ func (r rendering) orDefaultOverlay(ctx context.Context, dir string) rendering {
 
 	overlay := rendering{source: defaultOverlay}
 	overlay.text, overlay.err = buildDefaultOverlay(ctx, dir)
-	if !isEmpty {
+	if !isEmpty || (r.stderr == "" && isRenderImplicit(ctx, dir)) {
 		return overlay
 	}
 

@@ -4,6 +4,7 @@
 package project
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -25,7 +26,27 @@ func TestSourceOfTheManifests(t *testing.T) {
 
 		harness.Must(t, err)
 		expect.Equal(t, name+": source", p.Source, tc.wantSource)
-		expect.Equal(t, name+": has a warning", p.Warning != "", tc.wantInWarning != "")
-		expect.Contains(t, name+": warning", p.Warning, tc.wantInWarning)
+		expect.Equal(t, name+": has a warning", strings.Join(p.Warnings(), "") != "", tc.wantInWarning != "")
+		expect.Contains(t, name+": warning", strings.Join(p.Warnings(), ""), tc.wantInWarning)
+	}
+}
+
+// make can accept render without such a target, and that is no reason for a warning. But a directory
+// that keeps a real target from running is one.
+func TestImplicitRenderTarget(t *testing.T) {
+	for name, tc := range map[string]struct {
+		files        projectFiles
+		wantWarnings int
+	}{
+		"directory":            {files: projectFiles{"render/a.txt": "a"}},
+		"rule for any target":  {files: projectFiles{"Makefile": "%:\n\t@true\n"}},
+		"directory and target": {files: projectFiles{"render/a.txt": "a", "Makefile": renderRule}, wantWarnings: 1},
+	} {
+		tc.files["main.go"] = mainWithManager
+
+		p, err := Read(t.Context(), newStubProject(t, tc.files))
+
+		harness.Must(t, err)
+		expect.Equal(t, name+": warnings", len(p.Warnings()), tc.wantWarnings)
 	}
 }

@@ -148,3 +148,8 @@ func (p *Project) customResources() (all []spelling.Resource) {
 	}
 	return all
 }
+
+// HasCalledHooks reports whether the API server may call the operator.
+func (p *Project) HasCalledHooks() bool {
+	return slices.ContainsFunc(p.Objects, func(object *unstructured.Unstructured) bool { return len(p.CalledHooks(object)) > 0 })
+}

@@ -7,12 +7,12 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
-
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sync"
+	"time"
 )
 
 // waitForOperator waits until the operator is ready and all of its controllers have started. It
@@ -25,35 +25,56 @@ func (r *Rehearsal) waitForOperator(ctx context.Context) error {
 		}
 	}
 
-	err := r.Wait(ctx, func(ctx context.Context) error {
+	if err := r.waitForControllers(ctx); err != nil {
+		return err
+	}
+
+	if r.project.HasCalledHooks() {
+		if err := r.checkCABundles(ctx); err != nil {
+			return err
+		}
+		// The manager that serves the webhooks may have replaced a first one meanwhile.
+		if err := r.waitForControllers(ctx); err != nil {
+			return err
+		}
+	}
+	return r.installer.InstallPostponed(ctx)
+}
+
+// firstManagerWait is how long a manager with neither controllers nor webhooks is taken for one that
+// only prepares the real one. After that it counts as the operator, which may have only runnables.
+const firstManagerWait = 30 * time.Second
+
+// waitForControllers waits until the operator is ready, and each of its controllers has workers.
+func (r *Rehearsal) waitForControllers(ctx context.Context) error {
+	expectsController := r.project.Layout.IsMigrated() && !r.project.HasCalledHooks()
+	began := time.Now()
+	announce := sync.OnceFunc(func() {
+		_, _ = fmt.Fprintf(r.options.Log, "The operator has no controller yet. Waiting up to %v for one.\n", firstManagerWait)
+	})
+
+	return r.Wait(ctx, func(ctx context.Context) error {
 		if _, err := get(ctx, r.ports.probes, "/readyz"); err != nil {
 			return fmt.Errorf("the operator is not ready: %w%s", err, r.container.StrayArgumentHint(err))
 		}
 
 		scrape, err := r.scrape(ctx)
-		if len(scrape.NotStarted) > 0 {
+		switch {
+		case err != nil:
+			return err
+		case len(scrape.NotStarted) > 0:
 			return fmt.Errorf("the controller %q has not started: check that the CRD of each kind that it watches is in "+
 				"config/crd/kustomization.yaml or test/prerequisites", scrape.NotStarted[0])
+		case scrape.Controllers == 0 && expectsController && time.Since(began) < firstManagerWait:
+			announce()
+			return errors.New("the operator has no controller")
 		}
-		return err
+		return nil
 	})
-	if err != nil {
-		return err
-	}
-
-	if err := r.checkCABundles(ctx); err != nil {
-		return err
-	}
-	return r.installer.InstallPostponed(ctx)
 }
 
 // checkCABundles returns an error if a webhook that calls the operator has no caBundle.
 func (r *Rehearsal) checkCABundles(ctx context.Context) error {
-	callsOperator := func(object *unstructured.Unstructured) bool { return len(r.project.CalledHooks(object)) > 0 }
-	if !slices.ContainsFunc(r.project.Objects, callsOperator) {
-		return nil
-	}
-
 	// The operator injects its CA before it serves webhooks, so wait for the webhook server. The
 	// readiness probe may not cover that server.
 	err := r.Wait(ctx, func(ctx context.Context) error {

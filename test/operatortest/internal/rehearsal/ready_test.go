@@ -1,0 +1,53 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// A first manager that has no controller is not the operator, although it is ready.
+func TestWaitsForTheRealManager(t *testing.T) {
+	const scrapesUntilReplaced = 3
+	var scrapes atomic.Int32
+	operator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.Path == "/metrics" && scrapes.Add(1) >= scrapesUntilReplaced {
+			_, _ = fmt.Fprintln(w, `controller_runtime_max_concurrent_reconciles{controller="a"} 1`)
+		}
+	}))
+	defer operator.Close()
+	_, port, err := net.SplitHostPort(operator.Listener.Addr().String())
+	harness.Must(t, err)
+	rehearsal := notStarted(t, Options{})
+	rehearsal.project.Layout.MigratedMain = "main.go"
+	rehearsal.ports.probes = port
+	rehearsal.ports.metrics = port
+
+	harness.Must(t, rehearsal.waitForOperator(t.Context()))
+
+	expect.Equal(t, "scrapes", scrapes.Load(), scrapesUntilReplaced)
+}
+
+// A program that computes the names of its flags counts as migrated. It must also run that way if it
+// issues its certificate with package webhook/certs, as the example does.
+func TestExampleRunsAsAMigratedOperator(t *testing.T) {
+	t.Parallel()
+	p := mustParse(t, renderExample(t))
+	p.Layout.MigratedMain = "cmd/main.go"
+	p.HasOwnCA = true
+
+	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, Log: t.Output()}, p)
+	harness.Must(t, err)
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
+
+	wantWebhookToDefaultNewWebsite(t, rehearsal, "migrated")
+}
