@@ -40,6 +40,7 @@ func (s step) folder(pkg string) string {
 func (s step) compile(ctx context.Context, root string) time.Duration {
 	args := slices.Concat([]string{"list", "-e", "-export", "-test", "-f={{.Export}}"}, s.buildFlags(), s.packages)
 	cmd := s.command(ctx, root, args)
+	compiler.UseOneThreadEach(cmd)
 	_ = cmd.Run()
 	return cpuTime(cmd)
 }

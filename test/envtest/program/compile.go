@@ -65,7 +65,9 @@ func compile(ctx context.Context, source, target string, machine []string, progr
 	}
 	state.total.Store(int64(len(strings.Fields(uncached.String()))))
 
-	return runGo(ctx, goCommand("build", "-v", "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, "."), &state)
+	build := goCommand("build", "-v", "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, ".")
+	compiler.UseOneThreadEach(build)
+	return runGo(ctx, build, &state)
 }
 
 // runGo runs a go command of the build. Its error ends with the command's last messages.
