@@ -48,6 +48,8 @@ func takesAddressFlags(ctx context.Context, dir string) bool {
 		return true // the scaffold's main, whose author may have put the flags' names together in a loop
 	case namesAddressFlags(own):
 		return true
+	case checkUsesWherry([]*goPackage{main}) != nil && mayComputeAddressFlags(own):
+		return true // it cannot run as a migrated program, so it loses none of their protection
 	}
 
 	// A library may define some of the flags.
@@ -82,4 +84,29 @@ func namesAddressFlags(source string) bool {
 		}
 	}
 	return true
+}
+
+// mayComputeAddressFlags reports whether Go source has the name of each of addressFlags, or a part
+// from which it may build that name.
+func mayComputeAddressFlags(source string) bool {
+	for name := range addressFlags {
+		if !strings.Contains(source, name) && !hasPartOfName(source, name) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasPartOfName reports whether Go source has a string that is name cut at a hyphen, such as
+// "webhook-" or "%s-port".
+func hasPartOfName(source, name string) bool {
+	source = strings.ReplaceAll(source, "%s", "")
+	hasString := func(text string) bool { return strings.Contains(source, `"`+text+`"`) }
+
+	for i, char := range name {
+		if char == '-' && (hasString(name[:i+1]) || hasString(name[i:])) {
+			return true
+		}
+	}
+	return false
 }

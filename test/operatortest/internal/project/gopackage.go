@@ -119,32 +119,35 @@ var managerConstructors = map[string]struct{ packageName, function string }{
 }
 
 // createsManager reports whether file refers to one of managerConstructors.
-func createsManager(file *ast.File) bool {
+func createsManager(file *ast.File) bool { return countManagers(file) > 0 }
+
+// countManagers returns how often file refers to one of managerConstructors.
+func countManagers(file *ast.File) (count int) {
 	for _, spec := range file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value) // the parser has checked the quotes
 		constructor, found := managerConstructors[path]
 		if spec.Name != nil {
 			constructor.packageName = spec.Name.Name
 		}
-		if found && refersTo(file, constructor.packageName, constructor.function) {
-			return true
+		if found {
+			count += countReferences(file, constructor.packageName, constructor.function)
 		}
 	}
-	return false
+	return count
 }
 
-// refersTo reports whether file has the expression packageName.name.
-func refersTo(file *ast.File, packageName, name string) bool {
+// countReferences returns how often file has the expression packageName.name.
+func countReferences(file *ast.File, packageName, name string) (count int) {
 	for node := range ast.Preorder(file) {
 		selector, isSelector := node.(*ast.SelectorExpr)
 		if !isSelector || selector.Sel.Name != name {
 			continue
 		}
 		if qualifier, isName := selector.X.(*ast.Ident); isName && qualifier.Name == packageName {
-			return true
+			count++
 		}
 	}
-	return false
+	return count
 }
 
 // DeclaredNames returns the names of the functions and variables in a package that the project

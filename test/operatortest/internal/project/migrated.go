@@ -40,6 +40,7 @@ func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project
 		return nil, err
 	}
 	p.Layout.MigratedMain = mainFile(main, dir)
+	p.HasSeveralManagers = createsSeveralManagers(packages, main)
 	p.Source = rendered.source
 	p.sourceWarning = rendered.warning
 	return p, nil

@@ -6,6 +6,7 @@ package project
 import (
 	"errors"
 	"fmt"
+	"go/ast"
 	"path"
 	"path/filepath"
 	"slices"
@@ -53,6 +54,19 @@ func findMain(packages []*goPackage, dir string, command []string) (*goPackage, 
 	}
 	return nil, fmt.Errorf("several programs may be the operator (%s): move its main package to ./cmd, "+
 		"or give its directory the name of the binary in the container's command", strings.Join(paths, ", "))
+}
+
+// createsSeveralManagers reports whether main and its dependencies among packages create a manager
+// in more than one place.
+func createsSeveralManagers(packages []*goPackage, main *goPackage) bool {
+	count := 0
+	hasSecond := func(file *ast.File) bool {
+		count += countManagers(file)
+		return count > 1
+	}
+
+	linked := filter(packages, func(p *goPackage) bool { return p == main || main.dependsOn(p.ImportPath) })
+	return slices.ContainsFunc(linked, func(p *goPackage) bool { return p.findFile(hasSecond) != "" })
 }
 
 func linksManager(p *goPackage) bool {

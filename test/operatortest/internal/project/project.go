@@ -29,6 +29,8 @@ type Project struct {
 	// HasOwnCA says that a migrated project has webhooks without cert-manager. Their CA may come from
 	// a chart, a Job, OLM, or the operator itself.
 	HasOwnCA bool
+	// HasSeveralManagers says that a migrated operator creates a manager in more than one place.
+	HasSeveralManagers bool
 	// Source says where a migrated project's manifests are from, such as "make render".
 	Source string
 	// ReleaseNamespace is the namespace for the objects that a migrated project ships without one.

@@ -28,7 +28,8 @@ const (
 	flagNames       = usualFlags + `; var _ = []string{"webhook-host", "webhook-port", "metrics-secure"}`
 	structOfFlags   = "package main; type cli struct{ " +
 		"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }"
-	renderRule = "render:\n\t@cat rendered.yaml\n"
+	renderRule    = "render:\n\t@cat rendered.yaml\n"
+	computedFlags = `; var _ = []string{server + "-bind-address", "webhook-" + key, fmt.Sprintf("%s-secure", server)}`
 )
 
 // inOwnNamespace is the operator's Deployment in the namespace "own".
@@ -135,10 +136,28 @@ func TestHowAProjectIsRun(t *testing.T) {
 			name: "flags with computed names, and webhooks without cert-manager",
 			files: projectFiles{
 				"Makefile":      renderRule,
-				"cmd/main.go":   mainWithManager + `; var _ = server + "-bind-address"`,
+				"cmd/main.go":   mainWithManager + computedFlags,
 				"rendered.yaml": operatorWithService + webhookWith(""),
 			},
 			wantMain: "cmd/main.go",
+		},
+		{
+			name: "flags with computed names, but not migrated",
+			files: projectFiles{
+				"Makefile":                       renderRule,
+				"cmd/main.go":                    mainWithManager + computedFlags,
+				"stubs/runtime/pkg/manager/x.go": "package manager",
+			},
+			wantMain: withFlags,
+		},
+		{
+			name: "flags with computed names, and an older Wherry",
+			files: projectFiles{
+				"Makefile":                  renderRule,
+				"cmd/main.go":               mainWithManager + computedFlags,
+				"stubs/wherry/manager/x.go": "package manager",
+			},
+			wantMain: withFlags,
 		},
 		{
 			name: "cmd as a module of a workspace",
@@ -304,6 +323,15 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 			wantItems: []string{"whose command is the operator's binary"},
 		},
 		{
+			name: "render target and kubebuilder's flags, but not migrated",
+			files: projectFiles{
+				"Makefile":                       renderRule,
+				"cmd/main.go":                    mainWithManager + usualFlags + `; var _ = []string{"metrics-secure", "webhook-cert-path"}`,
+				"stubs/runtime/pkg/manager/x.go": "package manager",
+			},
+			wantItems: []string{"run wherry migrate"},
+		},
+		{
 			name:      "older Wherry",
 			files:     projectFiles{"main.go": mainWithManager, "stubs/wherry/manager/x.go": "package manager"},
 			wantItems: []string{"run wherry upgrade"},
@@ -348,5 +376,30 @@ func TestContainerOfAMigratedOperator(t *testing.T) {
 
 		expect.ErrorIs(t, tc.name, err, nil)
 		expect.Equal(t, tc.name, got, tc.want)
+	}
+}
+
+// Only the operator's own program can have a second manager that is worth waiting for.
+func TestSeveralManagers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		files projectFiles
+		want  bool
+	}{
+		"one":                 {files: projectFiles{"main.go": mainWithManager}},
+		"one in each program": {files: projectFiles{"main.go": mainWithManager, "agent/main.go": mainWithManager}},
+		"two in a file":       {files: projectFiles{"main.go": mainWithManager + "; var _ = ctrl.NewManager()"}, want: true},
+		"two packages": {
+			files: projectFiles{
+				"main.go":        mainWithManager,
+				"setup.go":       `package main; import _ "example.org/op/setup"`,
+				"setup/setup.go": `package setup; import "sigs.k8s.io/controller-runtime/pkg/manager"; var _ = manager.New()`,
+			},
+			want: true,
+		},
+	} {
+		p, err := Read(t.Context(), newStubProject(t, tc.files))
+
+		harness.Must(t, err)
+		expect.Equal(t, name, p.HasSeveralManagers, tc.want)
 	}
 }

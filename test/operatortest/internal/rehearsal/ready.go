@@ -47,7 +47,7 @@ const firstManagerWait = 30 * time.Second
 
 // waitForControllers waits until the operator is ready, and each of its controllers has workers.
 func (r *Rehearsal) waitForControllers(ctx context.Context) error {
-	expectsController := r.project.Layout.IsMigrated() && !r.project.HasCalledHooks()
+	expectsController := r.project.HasSeveralManagers && !r.project.HasCalledHooks()
 	began := time.Now()
 	announce := sync.OnceFunc(func() {
 		_, _ = fmt.Fprintf(r.options.Log, "The operator has no controller yet. Waiting up to %v for one.\n", firstManagerWait)

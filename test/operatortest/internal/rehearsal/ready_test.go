@@ -15,26 +15,38 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// A first manager that has no controller is not the operator, although it is ready.
+// A first manager that has no controller is not the operator, although it is ready. But an
+// operator whose only manager has none causes no delay.
 func TestWaitsForTheRealManager(t *testing.T) {
 	const scrapesUntilReplaced = 3
-	var scrapes atomic.Int32
-	operator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		if req.URL.Path == "/metrics" && scrapes.Add(1) >= scrapesUntilReplaced {
-			_, _ = fmt.Fprintln(w, `controller_runtime_max_concurrent_reconciles{controller="a"} 1`)
-		}
-	}))
-	defer operator.Close()
-	_, port, err := net.SplitHostPort(operator.Listener.Addr().String())
-	harness.Must(t, err)
-	rehearsal := notStarted(t, Options{})
-	rehearsal.project.Layout.MigratedMain = "main.go"
-	rehearsal.ports.probes = port
-	rehearsal.ports.metrics = port
+	for name, tc := range map[string]struct {
+		hasSeveralManagers bool
+		wantScrapes        int32
+	}{
+		"a first manager":  {hasSeveralManagers: true, wantScrapes: scrapesUntilReplaced},
+		"the only manager": {wantScrapes: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var scrapes atomic.Int32
+			operator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				if req.URL.Path == "/metrics" && scrapes.Add(1) >= scrapesUntilReplaced {
+					_, _ = fmt.Fprintln(w, `controller_runtime_max_concurrent_reconciles{controller="a"} 1`)
+				}
+			}))
+			defer operator.Close()
+			_, port, err := net.SplitHostPort(operator.Listener.Addr().String())
+			harness.Must(t, err)
+			rehearsal := notStarted(t, Options{})
+			rehearsal.project.Layout.MigratedMain = "main.go"
+			rehearsal.project.HasSeveralManagers = tc.hasSeveralManagers
+			rehearsal.ports.probes = port
+			rehearsal.ports.metrics = port
 
-	harness.Must(t, rehearsal.waitForOperator(t.Context()))
+			harness.Must(t, rehearsal.waitForOperator(t.Context()))
 
-	expect.Equal(t, "scrapes", scrapes.Load(), scrapesUntilReplaced)
+			expect.Equal(t, "scrapes", scrapes.Load(), tc.wantScrapes)
+		})
+	}
 }
 
 // A program that computes the names of its flags counts as migrated. It must also run that way if it
