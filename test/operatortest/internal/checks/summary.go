@@ -57,7 +57,7 @@ func (s summary) String() string {
 	text := fmt.Sprintf("CheckSpecs tried %d of %d variants.", s.tried(), len(s.trials)+len(s.beyondLimit))
 	text += section("Defaulted or not reconciled", notReconciled)
 	text += section(fmt.Sprintf("Beyond the limit of %d", len(s.trials)), beyondLimit)
-	text += section("Left unchanged, because of an exception, a loopback address or their type", s.untouched)
+	text += section("Left unchanged, because of an exception, a loopback address, their pattern or their type", s.untouched)
 	return text
 }
 

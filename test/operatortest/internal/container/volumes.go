@@ -27,14 +27,14 @@ func replaceDirectory(words []string, from, to string) []string {
 	return replaced
 }
 
-// VolumeHint returns advice for a migrated operator that has exited or does not get ready, if it may
-// miss a file from one of its volumes. Otherwise it returns "".
+// VolumeHint returns advice for a migrated operator that has exited or does not get ready, because it
+// may miss a file from one of its volumes. For any other operator, it returns "".
 func (c *Container) VolumeHint() string {
 	if !c.project.Layout.IsMigrated() {
 		return ""
 	}
 
-	hint := ""
+	hint := fmt.Sprintf(serviceAccountAdvice, c.project.Pod.Namespace)
 	var others []string
 	for _, mount := range c.project.Pod.Container.VolumeMounts {
 		switch {
@@ -51,6 +51,10 @@ func (c *Container) VolumeHint() string {
 	}
 	return hint
 }
+
+// Each pod has this volume, although its manifest does not show it.
+const serviceAccountAdvice = "\nA pod's files in /var/run/secrets do not exist here. If the operator reads its namespace from them, " +
+	"pass it %q with Args or Env in operatortest.Options. If it calls rest.InClusterConfig, use ctrl.GetConfig instead"
 
 const fixedPathAdvice = "\nIts certificate's volume at %[1]s is not mounted here. If its own code reads or waits for a file there, " +
 	"let it take that directory from a flag or a variable, and set that to %[1]s in the container's args or env. " +

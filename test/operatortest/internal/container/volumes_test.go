@@ -43,6 +43,7 @@ func TestCertificateAtAFixedPath(t *testing.T) {
 
 	expect.Contains(t, "hint", local.VolumeHint(), "set that to /certs in the container's args or env")
 	expect.Contains(t, "hint", local.VolumeHint(), `Its volumes at ["/password"] are not mounted`)
+	expect.Contains(t, "hint", local.VolumeHint(), "If the operator reads its namespace from them")
 
 	p.Pod.Container.Args = []string{"--cert-dir=/certs", "--password=/password"}
 	args, _ := local.CommandLine("/local", io.Discard)

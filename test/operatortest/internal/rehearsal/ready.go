@@ -64,7 +64,8 @@ func (r *Rehearsal) waitForControllers(ctx context.Context) error {
 			return err
 		case len(scrape.NotStarted) > 0:
 			return fmt.Errorf("the controller %q has not started: check that the CRD of each kind that it watches is in "+
-				"config/crd/kustomization.yaml or test/prerequisites", scrape.NotStarted[0])
+				"config/crd/kustomization.yaml or test/prerequisites, and that config/default or make render includes config/crd",
+				scrape.NotStarted[0])
 		case scrape.Controllers == 0 && expectsController && time.Since(began) < firstManagerWait:
 			announce()
 			return errors.New("the operator has no controller")
