@@ -63,6 +63,7 @@ func TestCopiedFile(t *testing.T) {
 		crds, err := filepath.Glob(project.path("config/crd/bases/*.yaml"))
 		must(t, err)
 		replaceIn(t, crds[0], "conditions:", "history:")
+		replaceIn(t, project.path("api/v1/memo_types.go"), `json:"conditions,`, `json:"history,`)
 
 		output, err := project.goTest(t, []string{withTag})
 
