@@ -23,8 +23,9 @@ var outsideAccess = regexp.MustCompile(strings.Join([]string{
 	`os\.Getwd`, `filepath\.Abs`, `runtime\.Caller\(0\)`, "[\"`/]\\.\\.[\"`/]",
 }, "|"))
 
-// serverStarters are the packages that run only the API server, which is an input of all tests.
-var serverStarters = []string{"test/envtest", "test/envtest/program"}
+// serverStarters are the packages that only build or run the API server, which is an input of all
+// tests.
+var serverStarters = []string{"test/envtest", "test/envtest/program", "test/internal/compiler"}
 
 // reach determines from source code which tests may "leave" their folder, that is, read files
 // outside it. setInputs reruns those after any change in the checkout. If the source cannot be

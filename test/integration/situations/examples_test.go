@@ -100,7 +100,7 @@ var databaseRow = row{
 
 	malformed: []string{`{` + ownDatabase + `, metadata: {name: bad-class},
 			spec: {image: shop, storage: 1Gi, storageClass: No Name}}`},
-	afterUsual: testsBySituation{edit: onceKeepsEdits},
+	// Its Secret keeps edits because of Once. dataRow tests that limit.
 }
 
 // The hosted example creates a database at a provider outside the cluster, and deletes it there.
