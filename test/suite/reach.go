@@ -27,6 +27,10 @@ var outsideAccess = regexp.MustCompile(strings.Join([]string{
 // tests.
 var serverStarters = []string{"test/envtest", "test/envtest/program", "test/internal/compiler"}
 
+// testBuild is the package whose code runs only in an operator that operatortest has built. A test
+// that imports operatortest leaves its folder anyway.
+const testBuild = "internal/testbuild"
+
 // reach determines from source code which tests may "leave" their folder, that is, read files
 // outside it. setInputs reruns those after any change in the checkout. If the source cannot be
 // read, reach assumes that they do.
@@ -66,7 +70,7 @@ func (r *reach) importLeaves(importPath string) bool {
 		return true
 	}
 
-	leavesDirectly := !slices.Contains(serverStarters, folder) &&
+	leavesDirectly := !slices.Contains(serverStarters, folder) && folder != testBuild &&
 		anyFileLeaves(p.Dir, slices.Concat(p.GoFiles, p.CgoFiles))
 	leaves := leavesDirectly || slices.ContainsFunc(p.Imports, r.importLeaves)
 	r.imported[folder] = leaves
