@@ -102,14 +102,15 @@ func TestWarningWithoutASourceOfTheCA(t *testing.T) {
 		manifests    string
 		wantWarnings int
 	}{
-		"nothing":        {manifests: plain, wantWarnings: 1},
-		"placeholder":    {manifests: withBundle("Cg=="), wantWarnings: 1},
-		"right to read":  {manifests: plain + roleWith("get"), wantWarnings: 1},
-		"right to write": {manifests: plain + roleWith("patch")},
-		"caBundle":       {manifests: withBundle("Y2E=")},
-		"Job":            {manifests: plain + job},
-		"OpenShift":      {manifests: webhookWith("service.beta.openshift.io/inject-cabundle: 'true'")},
-		"never called":   {manifests: crdWith("{name: v1}")},
+		"nothing":         {manifests: plain, wantWarnings: 1},
+		"placeholder":     {manifests: withBundle("Cg=="), wantWarnings: 1},
+		"right to read":   {manifests: plain + roleWith("get"), wantWarnings: 1},
+		"right to write":  {manifests: plain + roleWith("patch")},
+		"caBundle":        {manifests: withBundle("Y2E=")},
+		"unrelated Job":   {manifests: plain + job, wantWarnings: 1},
+		"Job with a role": {manifests: plain + job + roleWith("update")},
+		"OpenShift":       {manifests: webhookWith("service.beta.openshift.io/inject-cabundle: 'true'")},
+		"never called":    {manifests: crdWith("{name: v1}")},
 	} {
 		dir := newStubProject(t, projectFiles{"main.go": mainWithManager, "rendered.yaml": operatorWithService + tc.manifests})
 

@@ -41,13 +41,8 @@ func mayProvideCA(object *unstructured.Unstructured) bool {
 		}
 	}
 
-	switch object.GetKind() {
-	case "Job":
-		return true
-	case "ClusterRole":
-		return slices.ContainsFunc(As[rbacv1.ClusterRole](object).Rules, allowsInjection)
-	}
-	return false
+	// A Job alone proves nothing. One that injects a CA needs such a role too.
+	return object.GetKind() == "ClusterRole" && slices.ContainsFunc(As[rbacv1.ClusterRole](object).Rules, allowsInjection)
 }
 
 // allowsInjection reports whether rule allows a change in the API group of webhooks or of CRDs.
