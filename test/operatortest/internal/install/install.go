@@ -45,7 +45,8 @@ type Installer struct {
 	options Options
 	project *project.Project // a clone, whose objects the Installer adapts
 
-	hasIssued bool // see HasIssuedCertificate
+	hasIssued bool   // see HasIssuedCertificate
+	standInCA []byte // the CA that simulateOwnCA has injected, or nil
 
 	// postponed holds the objects that cannot be applied until the operator's conversion webhook is
 	// running.

@@ -4,12 +4,14 @@
 package install
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"fmt"
 	"path/filepath"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/testbuild"
@@ -41,13 +43,34 @@ func (i *Installer) simulateOwnCA() error {
 	}
 
 	_, _ = fmt.Fprintln(i.options.Log, "The webhooks do not use cert-manager, so the test gives them a certificate. "+
-		"It does not check how they get one in a real cluster.")
+		"It runs no Job or installer that would do so in a real cluster.")
+	i.standInCA = ca
 	for _, object := range i.project.Objects {
 		if len(project.ServiceHooks(object)) > 0 {
 			injectCA(object.Object, base64.StdEncoding.EncodeToString(ca))
 		}
 	}
 	return nil
+}
+
+// WithStandInCA describes the webhook configurations and CRDs that still have the CA which Install
+// has injected in place of a chart, a Job or OLM.
+func (i *Installer) WithStandInCA(ctx context.Context) (sets.Set[string], error) {
+	descriptions := sets.New[string]()
+	if i.standInCA == nil {
+		return descriptions, nil
+	}
+
+	webhooks, err := i.Webhooks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, webhook := range webhooks {
+		if bytes.Equal(webhook.CABundle, i.standInCA) {
+			descriptions.Insert(webhook.Object)
+		}
+	}
+	return descriptions, nil
 }
 
 // SyncCertificate stands in for the kubelet if the operator has injected a CA of its own. It looks

@@ -86,37 +86,3 @@ func TestWhereTheCAComesFrom(t *testing.T) {
 		})
 	}
 }
-
-// The test's own CA must not hide that a real cluster may get none.
-func TestWarningWithoutASourceOfTheCA(t *testing.T) {
-	plain := webhookWith("")
-	withBundle := func(value string) string {
-		return strings.Replace(plain, "{service:", "{caBundle: "+value+", service:", 1)
-	}
-	roleWith := func(verb string) string {
-		return "\n---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: a}, " +
-			"rules: [{apiGroups: [admissionregistration.k8s.io], resources: ['*'], verbs: [" + verb + "]}]}"
-	}
-
-	for name, tc := range map[string]struct {
-		manifests    string
-		wantWarnings int
-	}{
-		"nothing":         {manifests: plain, wantWarnings: 1},
-		"placeholder":     {manifests: withBundle("Cg=="), wantWarnings: 1},
-		"right to read":   {manifests: plain + roleWith("get"), wantWarnings: 1},
-		"right to write":  {manifests: plain + roleWith("patch")},
-		"caBundle":        {manifests: withBundle("Y2E=")},
-		"unrelated Job":   {manifests: plain + job, wantWarnings: 1},
-		"Job with a role": {manifests: plain + job + roleWith("update")},
-		"OpenShift":       {manifests: webhookWith("service.beta.openshift.io/inject-cabundle: 'true'")},
-		"never called":    {manifests: crdWith("{name: v1}")},
-	} {
-		dir := newStubProject(t, projectFiles{"main.go": mainWithManager, "rendered.yaml": operatorWithService + tc.manifests})
-
-		p, err := Read(t.Context(), dir)
-
-		harness.Must(t, err)
-		expect.Equal(t, name+": warnings", len(p.Warnings()), tc.wantWarnings)
-	}
-}

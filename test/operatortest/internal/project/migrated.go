@@ -84,6 +84,7 @@ func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
 	}
 
 	p.ReleaseNamespace = namespace
+	p.isChart = helmOutput.Match(rendered.text)
 	p.allowsUncalledHooks = true
 	p.HasOwnCA = slices.ContainsFunc(objects, hasServiceHooks) && !usesCertManager(objects)
 	return p, append(errs, p.findServices(), checkCommand(p.Pod.Container.Command))

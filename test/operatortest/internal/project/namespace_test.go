@@ -54,3 +54,26 @@ func TestNamespaceOfKustomizeIsNotGuessed(t *testing.T) {
 	harness.Must(t, err)
 	expect.Equal(t, "namespace of the pod", p.Pod.Namespace, "default")
 }
+
+// Only a chart is known to be installed in the namespace that its bindings name. In other manifests,
+// that namespace may be a typo.
+func TestGuessedNamespaceWarnsUnlessForAChart(t *testing.T) {
+	manifests := deploymentWith("{name: manager}") + "---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, " +
+		"metadata: {name: a}, subjects: [{kind: ServiceAccount, name: default, namespace: own}]}"
+
+	for name, tc := range map[string]struct {
+		manifests    string
+		wantWarnings int
+	}{
+		"chart":    {manifests: "# Source: a.yaml\n" + manifests},
+		"no chart": {manifests: manifests, wantWarnings: 1},
+		"no guess": {manifests: inOwnNamespace},
+	} {
+		dir := newStubProject(t, projectFiles{"Makefile": renderRule, "main.go": mainWithManager, "rendered.yaml": tc.manifests})
+
+		p, err := Read(t.Context(), dir)
+
+		harness.Must(t, err)
+		expect.Equal(t, name+": warnings", len(p.Warnings()), tc.wantWarnings)
+	}
+}

@@ -37,6 +37,7 @@ type Project struct {
 	ReleaseNamespace string
 
 	sourceWarning       string   // says why Source may not be what the user expects, or is empty
+	isChart             bool     // the manifests look like the output of helm template
 	allowsUncalledHooks bool     // see CalledHooks
 	certificateSecrets  []string // the names of the Secrets that cert-manager would write
 	prerequisiteFiles   map[*unstructured.Unstructured]string

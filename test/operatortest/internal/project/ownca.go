@@ -1,0 +1,129 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+const (
+	// openShiftInjectCA is the annotation with which a webhook asks OpenShift for a CA.
+	openShiftInjectCA = "service.beta.openshift.io/inject-cabundle"
+	// allowDirectInjection is the annotation without which cert-manager takes no CA from a Secret.
+	allowDirectInjection = CertManagerGroup + "/allow-direct-injection"
+)
+
+// WithoutSourceOfCA describes the webhook configurations and CRDs that need a CA, although the
+// manifests show no source of one. The operator's own permissions do not count as a source, because
+// a test can see whether it injects a CA.
+func (p *Project) WithoutSourceOfCA() []string {
+	if !p.HasOwnCA {
+		return nil
+	}
+
+	var descriptions []string
+	for _, object := range p.Objects {
+		if slices.ContainsFunc(p.CalledHooks(object), lacksCABundle) && !p.asksForCA(object) && !p.hasInjector(object) {
+			descriptions = append(descriptions, Describe(object))
+		}
+	}
+	return descriptions
+}
+
+func lacksCABundle(hook admissionv1.WebhookClientConfig) bool {
+	return !bytes.Contains(hook.CABundle, []byte("BEGIN CERTIFICATE")) // placeholders are common
+}
+
+// asksForCA reports whether an annotation of object lets OpenShift or cert-manager inject a CA.
+func (p *Project) asksForCA(object *unstructured.Unstructured) bool {
+	annotations := object.GetAnnotations()
+	if strings.EqualFold(annotations[openShiftInjectCA], "true") {
+		return true
+	}
+
+	return slices.ContainsFunc(p.Objects, func(secret *unstructured.Unstructured) bool {
+		isNamed := p.NamespaceOf(secret)+"/"+secret.GetName() == annotations[injectCAFromSecret]
+		return isNamed && secret.GetKind() == "Secret" && secret.GetAnnotations()[allowDirectInjection] == "true"
+	})
+}
+
+// hasInjector reports whether the project ships a workload, such as a Job, that may change target.
+func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
+	for _, object := range p.Objects {
+		pod := podSpecOf(object)
+		if len(pod.Containers) == 0 || p.PrerequisiteFile(object) != "" {
+			continue
+		}
+
+		// Jobs for cleanups and upgrades often share the operator's account, so that proves nothing.
+		namespace, account := p.NamespaceOf(object), cmp.Or(pod.ServiceAccountName, "default")
+		if namespace == p.Pod.Namespace && account == p.Pod.Account {
+			continue
+		}
+
+		for _, rule := range p.clusterRulesOf(namespace, account) {
+			if allowsChange(rule, target) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// podSpecOf returns the spec of the pods of a Job, CronJob or Deployment, or else the zero value.
+func podSpecOf(object *unstructured.Unstructured) corev1.PodSpec {
+	switch object.GetKind() {
+	case "CronJob":
+		return As[batchv1.CronJob](object).Spec.JobTemplate.Spec.Template.Spec
+	case "Job", "Deployment":
+		return As[batchv1.Job](object).Spec.Template.Spec // a Deployment has the same field
+	}
+	return corev1.PodSpec{}
+}
+
+// clusterRulesOf returns the rules of the ClusterRoles that the manifests bind to a ServiceAccount.
+func (p *Project) clusterRulesOf(namespace, account string) []rbacv1.PolicyRule {
+	subject := rbacv1.Subject{Kind: rbacv1.ServiceAccountKind, Namespace: namespace, Name: account}
+	bound := sets.New[string]()
+	for _, object := range p.Objects {
+		if object.GetKind() != "ClusterRoleBinding" {
+			continue
+		}
+		if binding := As[rbacv1.ClusterRoleBinding](object); slices.Contains(binding.Subjects, subject) {
+			bound.Insert(binding.RoleRef.Name)
+		}
+	}
+
+	if bound.Has("cluster-admin") { // every cluster has this role, so the manifests do not
+		all := []string{"*"}
+		return []rbacv1.PolicyRule{{APIGroups: all, Resources: all, Verbs: all}}
+	}
+
+	var rules []rbacv1.PolicyRule
+	for _, object := range p.Objects {
+		if object.GetKind() == "ClusterRole" && bound.Has(object.GetName()) {
+			rules = append(rules, As[rbacv1.ClusterRole](object).Rules...)
+		}
+	}
+	return rules
+}
+
+// allowsChange reports whether rule allows an update or a patch of a webhook configuration or CRD.
+func allowsChange(rule rbacv1.PolicyRule, target *unstructured.Unstructured) bool {
+	resource := strings.ToLower(target.GetKind()) + "s"
+	return sets.New(rule.APIGroups...).HasAny("*", target.GroupVersionKind().Group) &&
+		sets.New(rule.Resources...).HasAny("*", resource) &&
+		sets.New(rule.Verbs...).HasAny("*", "update", "patch") &&
+		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, target.GetName()))
+}
