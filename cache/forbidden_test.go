@@ -219,3 +219,29 @@ func TestOnlyNamedNamespacesCountAsForbidden(t *testing.T) {
 		})
 	})
 }
+
+// A forbidden namespace holds up no read, even if its latest retry has failed for another reason.
+func TestForbiddenNamespaceStaysSkippedAfterAnotherError(t *testing.T) {
+	failures := map[string]error{
+		"throttled": apierrors.NewTooManyRequests("slow down", 0),
+		"outage":    errOutOfOrder,
+	}
+	runCases(t, failures, func(t *testing.T, failure error) {
+		r := prepareTenants(t, configMap("a", "one"), configMap("b", "two"))
+		grantAccess := r.forbidNamespace("a")
+		r.start()
+		r.fillCache()
+		r.server.Refuse("configmaps", failure)
+		grantAccess()
+		time.Sleep(maxBackoff)
+		began := time.Now()
+
+		r.wantListed([]string{"b/two"})
+		r.wantErrors(failure.Error(), r.tryGet("a", "one"))
+		expect.Equal(t, "total wait", time.Since(began), 0)
+
+		r.server.Refuse("configmaps", nil)
+		time.Sleep(maxBackoff)
+		r.wantListed([]string{"a/one", "b/two"})
+	})
+}
