@@ -224,3 +224,20 @@ func TestRecoveryReachesHandlersWithoutResync(t *testing.T) {
 		r.wantEvents(events, "add one")
 	})
 }
+
+// An index of typed objects has no values for an unreadable one, even if its metadata is readable.
+// So a List of metadata by that index treats the object as a typed List does.
+func TestMetadataListByTypedIndexSkipsAnUnreadableObject(t *testing.T) {
+	runWithUnreadableWidget(t, func(r *rig, _ string) {
+		sameForAll := func(client.Object) []string { return []string{"x"} }
+		r.must(r.cache.IndexField(r.Context(), &Widget{}, "all", sameForAll))
+		byIndex := client.MatchingFields{"all": "x"}
+		list := &metav1.PartialObjectMetadataList{}
+		list.SetGroupVersionKind(widgetKind.GroupVersion().WithKind("WidgetList"))
+
+		r.must(r.cache.List(r.Context(), list, byIndex))
+
+		expect.Equal(r.T, "Widgets in all namespaces", keysOf(r.T, list), []string{"a/good"})
+		r.wantErrors("a/bad cannot be read", r.cache.List(r.Context(), list, byIndex, client.InNamespace("a")))
+	})
+}
