@@ -256,3 +256,23 @@ func TestUninstalledKindIsEmptiedOnlyIfThatIsSafe(t *testing.T) {
 		}
 	})
 }
+
+// The informer for AllNamespaces excludes the named namespaces by a field selector. That selector
+// is the cache's own, and says nothing about what RBAC allows.
+func TestFeedIsAnInformerForAllNamespacesBesideANamedOne(t *testing.T) {
+	type informerProvider interface {
+		Informer() (cache.Informer, bool, error)
+	}
+	runWithAndWithout(t, "a user's field selector", func(t *testing.T, hasSelector bool) {
+		namespaces := namespaceSet("a", cache.AllNamespaces)
+		if hasSelector {
+			namespaces[cache.AllNamespaces] = cache.Config{FieldSelector: nameSelector("x")}
+		}
+		r := start(t, cache.Options{DefaultNamespaces: namespaces})
+
+		_, available, err := r.feed(liveRead).(informerProvider).Informer()
+
+		r.must(err)
+		expect.Equal(t, "an informer is available", available, !hasSelector)
+	})
+}
