@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
@@ -43,8 +44,9 @@ func (s *Source) ServerState(ctx context.Context) (state *State, err error) {
 	}
 	lister.noRetries = true // client-go would follow Retry-After ten times
 
-	// Cancel the requests as soon as the reflector has relisted.
-	ctx, cancel := context.WithCancel(ctx)
+	// Cancel the requests as soon as the reflector has relisted. Silence client-go, which would log
+	// that as an error. Real failures are returned.
+	ctx, cancel := context.WithCancel(logr.NewContext(ctx, logr.Discard()))
 	defer cancel()
 	relistCtx := s.continuity.untilNextList()
 	defer context.AfterFunc(relistCtx, cancel)()
