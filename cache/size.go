@@ -1,0 +1,86 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache
+
+import (
+	"encoding/json"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/wherry-dev/wherry/cache/packed"
+)
+
+const (
+	// sampleSize is the number of decoded objects from which an informer's size is estimated.
+	sampleSize = 32
+
+	// maxSampleAge is how long a sample is used at most.
+	maxSampleAge = 10 * time.Minute
+)
+
+// A sizeSample is the result of measuring some of an informer's objects.
+type sizeSample struct {
+	meanBytes  float64
+	takenAt    time.Time
+	untilEvent int64 // the informer's number of events at which the sample expires
+}
+
+// sizeOf estimates the total size of the informer's objects as the API server sends them.
+//
+// Decoded objects are expensive to measure. So their sample is reused until there have been as many
+// events as it had objects, which limits the cost to one measurement for each event.
+func (i *informer) sizeOf(objects []any) float64 {
+	if len(objects) == 0 {
+		return 0
+	}
+	if _, isPacked := objects[0].(*packed.Object); isPacked {
+		// Measure all. That is cheap, and a few large Secrets can outweigh all others.
+		return totalSize(objects)
+	}
+
+	sample, events := i.counts.sample.Load(), i.counts.events.Load()
+	if sample == nil || events >= sample.untilEvent || time.Since(sample.takenAt) > maxSampleAge {
+		measured := objects[:min(len(objects), sampleSize)] // their order is random
+		sample = &sizeSample{
+			meanBytes:  totalSize(measured) / float64(len(measured)),
+			takenAt:    time.Now(),
+			untilEvent: events + int64(len(measured)),
+		}
+		i.counts.sample.Store(sample)
+	}
+	return sample.meanBytes * float64(len(objects))
+}
+
+func totalSize(objects []any) (total float64) {
+	for _, obj := range objects {
+		total += float64(encodedSize(obj))
+	}
+	return total
+}
+
+// A sizedObject knows the length of its encoding.
+type sizedObject interface {
+	runtime.Object
+	Size() int
+}
+
+// encodedSize returns the length of a stored object's encoding, or 0 if it cannot be encoded.
+func encodedSize(obj any) int {
+	// The program may never encode this type itself, and an estimate is no reason to end it.
+	defer func() { _ = recover() }()
+
+	if sized, ok := obj.(sizedObject); ok {
+		// Measure a copy, because a resource.Quantity stores its text when it is measured.
+		if clone, ok := sized.DeepCopyObject().(sizedObject); ok {
+			return clone.Size()
+		}
+	}
+
+	data, err := json.Marshal(obj)
+	if err != nil {
+		return 0
+	}
+	return len(data)
+}
