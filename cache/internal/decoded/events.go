@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache/packed"
 )
@@ -18,6 +19,10 @@ type Events struct {
 	mu       sync.Mutex
 	handlers int // number of handlers that need decoded objects
 	objects  map[*packed.Object]*pending
+
+	// latest has, for each name, the version that was last passed to Expect. It holds only
+	// versions that are also in objects.
+	latest map[toolscache.ObjectName]*packed.Object
 }
 
 // pending is an object that handlers have yet to see.
@@ -48,11 +53,20 @@ func (e *Events) Expect(o *packed.Object) {
 
 	if e.objects == nil {
 		e.objects = map[*packed.Object]*pending{}
+		e.latest = map[toolscache.ObjectName]*packed.Object{}
 	}
 	if e.objects[o] == nil {
 		e.objects[o] = &pending{}
 	}
 	e.objects[o].calls += e.handlers
+	e.latest[toolscache.MetaObjectToName(o)] = o
+}
+
+// Latest returns the version of o that was last passed to Expect, or nil if that has been released.
+func (e *Events) Latest(o *packed.Object) *packed.Object {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.latest[toolscache.MetaObjectToName(o)]
 }
 
 // Decode returns the decoded form of o for an index function or a handler. The result is shared,
@@ -85,6 +99,9 @@ func (e *Events) Handled(o *packed.Object) {
 		p.calls--
 		if p.calls <= 0 {
 			delete(e.objects, o)
+			if name := toolscache.MetaObjectToName(o); e.latest[name] == o {
+				delete(e.latest, name)
+			}
 		}
 	}
 }
@@ -96,11 +113,15 @@ func (e *Events) Sweep() {
 	defer e.mu.Unlock()
 
 	remaining := map[*packed.Object]*pending{} // a new map, because maps do not shrink
+	latest := map[toolscache.ObjectName]*packed.Object{}
 	for o, p := range e.objects {
 		if !p.swept {
 			p.swept = true
 			remaining[o] = p
+			if name := toolscache.MetaObjectToName(o); e.latest[name] == o {
+				latest[name] = o
+			}
 		}
 	}
-	e.objects = remaining
+	e.objects, e.latest = remaining, latest
 }
