@@ -7,5 +7,5 @@
 //
 // Both are only optimizations: an object that they do not hold is decoded again, with the same
 // result. Their Sweep methods must be called regularly to release objects that are no longer in
-// use. All methods are safe for concurrent use.
+// use. The methods of both are safe for concurrent use.
 package decoded

@@ -8,15 +8,25 @@ import (
 	"strings"
 
 	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/internal/decoded"
+	"github.com/wherry-dev/wherry/cache/packed"
 )
 
 // View returns the store as client-go's listers expect it: with decoded objects, and without the
 // cache's own indexes.
-func (s *Store) View() toolscache.Indexer { return view{s.inner, s} }
+//
+// Objects that are searched repeatedly stay decoded in kept, but only once started is closed.
+// Before the cache is started, nothing would release them.
+func (s *Store) View(kept *decoded.Reads, started <-chan struct{}) toolscache.Indexer {
+	return view{Indexer: s.inner, store: s, kept: kept, started: started}
+}
 
 type view struct {
 	toolscache.Indexer
-	store *Store
+	store   *Store
+	kept    *decoded.Reads
+	started <-chan struct{}
 }
 
 func (v view) Get(obj any) (any, bool, error) { return v.decodeOne(v.Indexer.Get(obj)) }
@@ -26,6 +36,7 @@ func (v view) GetByKey(key string) (any, bool, error) { return v.decodeOne(v.Ind
 // List cannot return an error, so it logs and leaves out an object that cannot be decoded.
 func (v view) List() []any {
 	all := v.Indexer.List()
+	v.useKept(all)
 	for n, stored := range all {
 		all[n] = v.store.DecodedOrNil(stored)
 	}
@@ -78,6 +89,7 @@ func (v view) decodeOne(stored any, exists bool, err error) (any, bool, error) {
 
 // decodeAll decodes the results of an Indexer lookup in place, or passes on its error.
 func (v view) decodeAll(objects []any, err error) ([]any, error) {
+	v.useKept(objects)
 	for n, stored := range objects {
 		if objects[n], err = Decoded(stored); err != nil {
 			return nil, err
@@ -86,4 +98,21 @@ func (v view) decodeAll(objects []any, err error) ([]any, error) {
 
 	// Stale index entries yield nil objects, as Store.Filter explains.
 	return slices.DeleteFunc(objects, func(obj any) bool { return obj == nil }), err
+}
+
+// useKept records a search, and replaces each of its packed objects that is kept in decoded form.
+func (v view) useKept(searched []any) {
+	select {
+	case <-v.started:
+	default:
+		return
+	}
+
+	for n, stored := range searched {
+		if o, isPacked := stored.(*packed.Object); isPacked {
+			if obj := v.kept.ToSearch(o); obj != nil {
+				searched[n] = obj
+			}
+		}
+	}
 }

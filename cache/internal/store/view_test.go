@@ -32,7 +32,7 @@ func TestViewDecodesEachForm(t *testing.T) {
 	toPack := configMap("ns/b", "x=1")
 	toBox := &configMap("ns/c", "x=1").ObjectMeta
 	f := newFixture()
-	view := f.store.View()
+	view := f.store.View(nil, nil)
 	f.put(plain)
 	f.put(must(packed.Of(configMapKind, toPack)))
 	f.put(Box(toBox).DeepCopyObject().(metav1.Object))
@@ -77,7 +77,7 @@ func TestViewDecodesEachForm(t *testing.T) {
 
 func TestViewAddsAllIndexesOrNone(t *testing.T) {
 	f := newFixture()
-	view := f.store.View()
+	view := f.store.View(nil, nil)
 	f.put(configMap("ns/a", "z=1"))
 	byZ := indexByData("z")["field:z"]
 

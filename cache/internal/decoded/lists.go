@@ -1,0 +1,145 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package decoded
+
+import (
+	"reflect"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/cache/packed"
+)
+
+// Two ways of listing cost far more with packed objects than with decoded ones:
+//
+//   - A List of objects that are mostly text, such as large ConfigMaps. Decoding allocates every
+//     string, whereas a deep copy shares them.
+//   - A search by a client-go lister, which needs all objects decoded to match their labels.
+//
+// So Reads keeps an object that is listed in one of these ways twice between two sweeps. It
+// releases the object when the listing stops, even if Gets go on.
+
+// minTextSize is the size from which decoding an object's text costs much more than copying it.
+const minTextSize = 4 << 10
+
+// A List keeps the text that one call of List returns. All Lists together keep no more than the
+// largest of them has returned, because the program has already needed that much memory.
+//
+// A List is not safe for concurrent use.
+type List struct {
+	reads     *Reads
+	textBytes int // the size of the items so far that are mostly text
+}
+
+// NewList returns the List for one call.
+func (r *Reads) NewList() List { return List{reads: r} }
+
+// Add records that the call returns item for o. It may keep a copy of item, which shares its strings.
+func (l *List) Add(o *packed.Object, item runtime.Object) {
+	if !isMostlyText(o, item) {
+		return
+	}
+
+	size := o.Size()
+	l.textBytes += size
+	if _, worthKeeping := l.reads.countListed(o, size, l.textBytes); !worthKeeping {
+		return
+	}
+
+	// A type that embeds another may have inherited its DeepCopyObject.
+	if clone := item.DeepCopyObject(); reflect.TypeOf(clone) == o.Kind.Type {
+		l.reads.keepListed(o, clone, size)
+	}
+}
+
+// ToSearch returns the decoded form of o for the search of a lister. Callers share the result, and
+// no budget applies. It returns nil if o is not worth keeping, and the caller then decodes o itself.
+func (r *Reads) ToSearch(o *packed.Object) runtime.Object {
+	obj, worthKeeping := r.countListed(o, 0, 0)
+	if !worthKeeping {
+		return obj
+	}
+
+	obj, _, err := o.Decoded()
+	if err != nil {
+		return nil // the caller gets the same error when it decodes o
+	}
+	r.keepListed(o, obj, 0)
+	return obj
+}
+
+// countListed records that o is listed by a call that has returned textBytes of text so far. It
+// returns the decoded object if one is kept. Otherwise, worthKeeping reports whether o was listed
+// before, and its cost fits into textBudget.
+func (r *Reads) countListed(o *packed.Object, cost, textBytes int) (kept runtime.Object, worthKeeping bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.textBudget = max(r.textBudget, textBytes)
+	u := r.objects[o]
+	worthKeeping = r.mayKeepListed(u, cost)
+	if !u.listed {
+		u.listed = true
+		r.set(o, u)
+	}
+	return u.decoded, worthKeeping
+}
+
+// keepListed stores obj as the decoded form of o. The lock was released after countListed, so
+// keepListed checks the conditions again.
+func (r *Reads) keepListed(o *packed.Object, obj runtime.Object, cost int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if u := r.objects[o]; r.mayKeepListed(u, cost) {
+		u.decoded, u.cost, u.forLists = obj, int32(cost), true
+		r.textSpent += cost
+		r.set(o, u)
+	}
+}
+
+// mayKeepListed reports whether an object has been listed, is not kept yet, and fits into
+// textBudget. The caller must hold mu.
+func (r *Reads) mayKeepListed(u use, cost int) bool {
+	fits := cost == 0 || r.textSpent+cost <= r.textBudget
+	return u.listed && u.decoded == nil && fits
+}
+
+// isMostlyText reports whether item is the whole of o, is large, and has at least three quarters of
+// its bytes in annotations or in the data of a ConfigMap.
+func isMostlyText(o *packed.Object, item runtime.Object) bool {
+	size := o.Size()
+	if size < minTextSize || reflect.TypeOf(item) != o.Kind.Type {
+		return false
+	}
+
+	text := 0
+	if m, ok := item.(metav1.ObjectMetaAccessor); ok {
+		text += lengthOfValues(m.GetObjectMeta().GetAnnotations())
+	}
+	if o.Kind.GroupKind() == (schema.GroupKind{Kind: "ConfigMap"}) {
+		text += lengthOfValues(dataOf(item))
+	}
+	return text >= size*3/4
+}
+
+// dataOf returns the data of a typed ConfigMap. It uses reflection, because importing the type
+// would link all core types into every program.
+func dataOf(configMap runtime.Object) map[string]string {
+	field := reflect.ValueOf(configMap).Elem().FieldByName("Data")
+	if !field.IsValid() {
+		return nil
+	}
+	data, _ := reflect.TypeAssert[map[string]string](field)
+	return data
+}
+
+func lengthOfValues(texts map[string]string) (length int) {
+	for _, text := range texts {
+		length += len(text)
+	}
+	return length
+}
