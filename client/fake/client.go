@@ -209,6 +209,7 @@ func (c *fakeClient) newPatchRequest(w *write, patch client.Patch, obj client.Ob
 		return patchRequest{}, err
 	}
 	p := patchRequest{kind: patch.Type(), data: data, force: o.Force != nil && *o.Force}
+	p.strict = o.FieldValidation == metav1.FieldValidationStrict
 	if p.kind != types.ApplyPatchType && o.Force != nil {
 		return patchRequest{}, invalidOptions("PatchOptions", field.Forbidden(field.NewPath("force"), "may not be specified for non-apply patch"))
 	}

@@ -20,9 +20,10 @@ import (
 
 // patchRequest is the content of a patch request.
 type patchRequest struct {
-	kind  types.PatchType
-	data  []byte
-	force bool // take over fields of other managers
+	kind   types.PatchType
+	data   []byte
+	force  bool // take over fields of other managers
+	strict bool // refuse unknown fields
 }
 
 // patch applies a patch to a stored object.
@@ -61,6 +62,9 @@ func (e *engine) patchLocked(w *write, old *record, p patchRequest) (client.Obje
 		return nil, err
 	}
 	obj, err := e.decode(w.k, after)
+	if err == nil && p.strict {
+		err = e.checkFields(w.k, after)
+	}
 	if err != nil {
 		return nil, apierrors.NewInvalid(schema.GroupKind{}, "", field.ErrorList{field.Invalid(field.NewPath("patch"), string(after), err.Error())})
 	}

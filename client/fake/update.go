@@ -37,10 +37,9 @@ func (e *engine) update(w *write, obj client.Object) (client.Object, error) {
 // replace is the common part of Update and all patches. The caller must hold the lock.
 func (e *engine) replace(w *write, old *record, obj client.Object) (client.Object, error) {
 	k, stored := w.k, old.obj
-	if uid := obj.GetUID(); e.behaviour.has(Identity) && uid != "" && uid != stored.GetUID() {
-		if w.isPatch {
-			return nil, k.invalid(w.key.Name, field.Invalid(field.NewPath("metadata", "uid"), uid, "field is immutable"))
-		}
+	uid := obj.GetUID()
+	otherUID := e.behaviour.has(Identity) && uid != "" && uid != stored.GetUID()
+	if otherUID && !w.isPatch {
 		return nil, k.uidConflict(w.key.Name, uid, stored.GetUID())
 	}
 	v := obj.GetResourceVersion()
@@ -49,6 +48,9 @@ func (e *engine) replace(w *write, old *record, obj client.Object) (client.Objec
 	}
 	if v != "" && v != stored.GetResourceVersion() {
 		return nil, k.conflict(w.key.Name, errors.New(ConflictText))
+	}
+	if otherUID { // in a patch, the server checks the version first
+		return nil, k.invalid(w.key.Name, field.Invalid(field.NewPath("metadata", "uid"), uid, "field is immutable"))
 	}
 	if err := e.keepMetadata(k, stored, obj); err != nil {
 		return nil, err
