@@ -90,6 +90,9 @@ func (f *ClientBuilder) WithRuntimeObjects(initRuntimeObjs ...runtime.Object) *C
 
 // WithObjectTracker stores the objects in an object tracker of client-go, for example to share them with a fake
 // clientset. The rules of this package apply to writes of the client, but not to direct writes to the tracker.
+//
+// A watch starts with all existing objects if [InitialEvents] is on, or if it sets SendInitialEvents
+// or a resourceVersion. client-go's tracker panics if they are more than watch.DefaultChanSize.
 func (f *ClientBuilder) WithObjectTracker(ot testing.ObjectTracker) *ClientBuilder {
 	f.tracker = ot
 	return f

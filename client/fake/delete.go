@@ -150,7 +150,7 @@ func inGracePeriod(k *kind, obj client.Object) bool {
 
 // deleteCollection deletes the selected objects.
 func (e *engine) deleteCollection(w *write, s *selection, opts *metav1.DeleteOptions) error {
-	objs, err := e.selected(w.k, s)
+	objs, _, err := e.selected(w.k, s)
 	if err != nil {
 		return err
 	}

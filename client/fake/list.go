@@ -51,7 +51,7 @@ func (c *fakeClient) List(ctx context.Context, list client.ObjectList, opts ...c
 	if err != nil {
 		return err
 	}
-	objs, err := c.e.selected(k, s)
+	objs, version, err := c.e.selected(k, s)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (c *fakeClient) List(ctx context.Context, list client.ObjectList, opts ...c
 	if err := c.fillList(k, page, list); err != nil {
 		return err
 	}
-	if version := c.e.listVersion(); version != "" {
+	if version != "" {
 		list.SetResourceVersion(version)
 	}
 	if rest > 0 {
@@ -76,13 +76,11 @@ func (c *fakeClient) List(ctx context.Context, list client.ObjectList, opts ...c
 	return nil
 }
 
-// listVersion returns the resourceVersion for a list.
+// listVersion returns the resourceVersion for a list. The caller must hold the lock.
 func (e *engine) listVersion() string {
 	if !e.behaviour.has(ListVersions) {
 		return ""
 	}
-	e.mu.RLock()
-	defer e.mu.RUnlock()
 	return strconv.FormatUint(e.versions.current, 10)
 }
 

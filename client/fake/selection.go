@@ -88,8 +88,10 @@ func (e *engine) selection(k *kind, indexes *indexes, o *client.ListOptions) (*s
 }
 
 // selected returns the objects that match s, sorted by namespace and name. They must not be changed.
-func (e *engine) selected(k *kind, s *selection) ([]client.Object, error) {
+// It also returns the resourceVersion for a list of them.
+func (e *engine) selected(k *kind, s *selection) ([]client.Object, string, error) {
 	e.mu.RLock()
+	version := e.listVersion()
 	records, err := e.storage.all(k, s.namespace)
 	objs := make([]client.Object, len(records))
 	for i, r := range records {
@@ -97,7 +99,7 @@ func (e *engine) selected(k *kind, s *selection) ([]client.Object, error) {
 	}
 	e.mu.RUnlock()
 	// Index functions belong to the test, so they are called without the lock.
-	return slices.DeleteFunc(objs, func(obj client.Object) bool { return !s.matches(obj) }), err
+	return slices.DeleteFunc(objs, func(obj client.Object) bool { return !s.matches(obj) }), version, err
 }
 
 // builtinField returns a function for a field that the server supports in field selectors, or nil.

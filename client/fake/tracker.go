@@ -88,8 +88,12 @@ func (t trackerStorage) all(k *kind, namespace string) ([]*record, error) {
 
 // watch uses the tracker's own watch, which includes direct writes to the tracker. Its goroutine ends when the
 // watch is stopped, because that closes the tracker's channel.
-func (t trackerStorage) watch(ctx context.Context, k *kind, sub *subscription) (watch.Interface, error) {
-	inner, err := t.Watch(k.gvr, sub.s.namespace, metav1.ListOptions{})
+func (t trackerStorage) watch(ctx context.Context, k *kind, sub *subscription, withExisting bool) (watch.Interface, error) {
+	var opts []metav1.ListOptions
+	if withExisting { // with any options, even empty ones, a tracker first sends its objects
+		opts = append(opts, metav1.ListOptions{})
+	}
+	inner, err := t.Watch(k.gvr, sub.s.namespace, opts...)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -103,9 +104,11 @@ func (ws *watches) close(k *kind, w *watcher) {
 func (e *engine) watch(ctx context.Context, k *kind, s *selection, opts *metav1.ListOptions,
 	convert func(client.Object) (runtime.Object, error)) (watch.Interface, error) {
 	if own, ok := e.storage.(interface {
-		watch(context.Context, *kind, *subscription) (watch.Interface, error)
+		watch(context.Context, *kind, *subscription, bool) (watch.Interface, error)
 	}); ok {
-		return own.watch(ctx, k, &subscription{s: s, convert: convert})
+		// A tracker has no history. A watch from a version gets all objects, so that it misses none.
+		withExisting := e.behaviour.has(InitialEvents) || opts.ResourceVersion != "" || ptr.Deref(opts.SendInitialEvents, false)
+		return own.watch(ctx, k, &subscription{s: s, convert: convert}, withExisting)
 	}
 	e.mu.Lock() // no write may happen between the initial events and the start of the watch
 	defer e.mu.Unlock()
