@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+	"golang.org/x/time/rate"
 )
 
 // In production mode, of lines with the same text and level, the first sampleFirst per sampleTick are logged,
@@ -112,10 +113,22 @@ func (o Options) modeOptions() []zap.Option {
 	case !o.Level.Enabled(zapcore.Level(-2)):
 		// zap's sampler does not support levels below debug, so there is no sampling if V(2) is enabled.
 		opts = append(opts, zap.WrapCore(func(c zapcore.Core) zapcore.Core {
-			return zapcore.NewSamplerWithOptions(c, sampleTick, sampleFirst, sampleThereafter)
+			return zapcore.NewSamplerWithOptions(c, sampleTick, sampleFirst, sampleThereafter, reportDroppedErrors(c))
 		}))
 	}
 	return opts
+}
+
+// reportDroppedErrors makes a sampler say that it drops errors, at most once a minute. It compares
+// only messages, and all failed reconciles have the same one.
+func reportDroppedErrors(out zapcore.Core) zapcore.SamplerOption {
+	sometimes := rate.Sometimes{Interval: time.Minute}
+	return zapcore.SamplerHook(func(entry zapcore.Entry, decision zapcore.SamplingDecision) {
+		if entry.Level >= zapcore.ErrorLevel && decision&zapcore.LogDropped != 0 {
+			entry.Message = "Too many errors in one second, so some are dropped from the log; log level 2 shows all"
+			sometimes.Do(func() { _ = out.Write(entry, nil) })
+		}
+	})
 }
 
 // UseDevMode sets Options.Development.
