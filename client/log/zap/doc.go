@@ -4,7 +4,8 @@
 // Package zap creates a logr.Logger for log.SetLogger, based on go.uber.org/zap.
 //
 // The default is production mode: JSON lines on standard error, level info, stack traces for errors, and
-// sampling (of equal lines, the first hundred per second and then every hundredth). [UseDevMode] selects
+// sampling: of lines with one message, whatever their values, the first hundred per second and then every
+// hundredth. The log says when that drops errors. From level 2, nothing is sampled. [UseDevMode] selects
 // development mode: console format, level debug, stack traces for warnings too, and no sampling.
 //
 // In a terminal, lines are short and coloured, unless the program or --zap-encoder selects an encoder. The
@@ -15,6 +16,9 @@
 //
 // In production mode, Kubernetes objects are logged as kind, API version, namespace and name only, because
 // objects are large and can contain secrets. In development mode they are logged in full.
+//
+// Pass a pointer to the object. One that is passed by value, or inside a slice, a map or a struct,
+// is logged in full. The exceptions are a corev1.Secret, a corev1.SecretList and a slice of Secrets.
 //
 // To let users configure the logger with flags:
 //

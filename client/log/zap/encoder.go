@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -136,13 +137,56 @@ func shorten(v any) zapcore.ObjectMarshaler {
 			return keyName(*v)
 		}
 	}
+	return shortenSecrets(v)
+}
+
+// shortenSecrets returns the short form of a Secret value, or of a list or slice of Secrets. For
+// anything else it returns nil, because programs pass an object by value to log all of it.
+func shortenSecrets(v any) zapcore.ObjectMarshaler {
+	typeName, value := coreTypeName(v), reflect.ValueOf(v)
+	switch {
+	case typeName == "Secret" && value.Kind() == reflect.Struct:
+		return keyIn(value)
+	case typeName == "Secret", typeName == "SecretList":
+		return objectName{&metav1.List{}} // the short form of a list has no items
+	}
 	return nil
+}
+
+// coreTypeName returns the name of the type in core/v1 that v is, points to, or is a slice of, or
+// else "". An import of that large package would grow each program that does not need it.
+func coreTypeName(v any) string {
+	t := reflect.TypeOf(v)
+	if t == nil {
+		return ""
+	}
+
+	// Stop at a named type, because that can be its own element.
+	for t.Name() == "" && (t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice) {
+		t = t.Elem()
+	}
+	if t.PkgPath() != "k8s.io/api/core/v1" {
+		return ""
+	}
+	return t.Name()
+}
+
+// keyIn returns the fields Namespace and Name of a struct.
+func keyIn(v reflect.Value) keyName {
+	return keyName{Namespace: v.FieldByName("Namespace").String(), Name: v.FieldByName("Name").String()}
 }
 
 // objectName encodes the kind, namespace and name of an object.
 type objectName struct{ runtime.Object }
 
-func (o objectName) MarshalLogObject(enc zapcore.ObjectEncoder) error {
+func (o objectName) MarshalLogObject(enc zapcore.ObjectEncoder) (err error) {
+	// The methods of a struct that embeds a nil object panic. zap adds the error to the line.
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("read the name of %T: %v", o.Object, cause)
+		}
+	}()
+
 	if v := reflect.ValueOf(o.Object); v.Kind() == reflect.Pointer && v.IsNil() {
 		enc.AddString("nil", fmt.Sprintf("%T", o.Object))
 		return nil
@@ -150,6 +194,12 @@ func (o objectName) MarshalLogObject(enc zapcore.ObjectEncoder) error {
 	if gvk := o.GetObjectKind().GroupVersionKind(); gvk.Version != "" {
 		enc.AddString("apiVersion", gvk.GroupVersion().String())
 		enc.AddString("kind", gvk.Kind)
+	}
+	if status, ok := o.Object.(*metav1.Status); ok {
+		enc.AddString("message", status.Message)
+	}
+	if coreTypeName(o.Object) == "ObjectReference" {
+		return keyIn(reflect.ValueOf(o.Object).Elem()).MarshalLogObject(enc)
 	}
 	m, err := meta.Accessor(o.Object)
 	if err != nil {
