@@ -59,6 +59,21 @@ type terminalEncoder struct {
 // Clone returns an independent copy.
 func (e terminalEncoder) Clone() zapcore.Encoder { return e.withValues(nil) }
 
+// AddReflected encodes a value of WithValues at once, because its owner may change it later.
+func (e terminalEncoder) AddReflected(key string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		e.AddString(key, textInsteadOfJSON(value, err))
+		return nil
+	}
+	return e.MapObjectEncoder.AddReflected(key, json.RawMessage(data))
+}
+
+// AddBinary copies a value of WithValues, because its owner may change it later.
+func (e terminalEncoder) AddBinary(key string, value []byte) {
+	e.MapObjectEncoder.AddBinary(key, slices.Clone(value))
+}
+
 // withValues returns a copy with more values.
 func (e terminalEncoder) withValues(fields []zapcore.Field) terminalEncoder {
 	all := zapcore.NewMapObjectEncoder()
@@ -128,11 +143,19 @@ func shortValue(value any) string {
 	}
 	data, err := json.Marshal(value)
 	if err != nil {
-		return strconv.Quote(fmt.Sprint(value))
+		return strconv.Quote(textInsteadOfJSON(value, err))
 	}
 	var key map[string]string
 	if json.Unmarshal(data, &key) == nil && key["name"] != "" && (len(key) == 1 || len(key) == 2 && key["namespace"] != "") {
 		return shortValue(strings.TrimPrefix(key["namespace"]+"/"+key["name"], "/"))
 	}
 	return string(data)
+}
+
+// textInsteadOfJSON describes a value for which json.Marshal has returned jsonErr.
+func textInsteadOfJSON(value any, jsonErr error) string {
+	if strings.Contains(jsonErr.Error(), "encountered a cycle") {
+		return jsonErr.Error() // fmt would overflow the stack
+	}
+	return fmt.Sprint(value)
 }
