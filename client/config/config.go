@@ -96,6 +96,10 @@ func (e environment) config(context string) (*rest.Config, error) {
 		}
 		return cfg, nil
 	}
+	if !errors.Is(inClusterErr, rest.ErrNotInCluster) {
+		return nil, fmt.Errorf(noConfig+": cannot read the token of this pod: "+
+			"check automountServiceAccountToken and the file's mode, or pass --%s: %w", KubeconfigFlagName, inClusterErr)
+	}
 	home := e.home
 	if home == "" {
 		home = "~/.kube/config"

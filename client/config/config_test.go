@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 const kubeconfig = `apiVersion: v1
@@ -183,4 +185,16 @@ func TestGetConfigOrDieExitsWithOneLine(t *testing.T) {
 	if got := stderr.String(); child.ProcessState.ExitCode() != 1 || strings.Count(got, "\n") != 1 || !strings.Contains(got, gone) {
 		t.Errorf("got %v and %q", err, got)
 	}
+}
+
+// A pod that cannot read its token gets advice about the token, unless it has a kubeconfig.
+func TestPodWithoutAToken(t *testing.T) {
+	noToken := func() (*rest.Config, error) { return nil, os.ErrNotExist }
+
+	_, err := environment{inCluster: noToken}.config("")
+	expect.ErrorIs(t, "without a kubeconfig", err, os.ErrNotExist)
+	expect.Contains(t, "error", fmt.Sprint(err), noConfig+": cannot read the token of this pod: check automountServiceAccountToken")
+
+	_, err = environment{inCluster: noToken, home: write(t, "config", kubeconfig)}.config("")
+	expect.ErrorIs(t, "with a kubeconfig", err, nil)
 }

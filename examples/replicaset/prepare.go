@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"time"
@@ -51,6 +52,10 @@ func checkCluster(ctx context.Context, live client.Reader, force bool) error {
 // adviseIfUnreachable adds advice to a network error or a timeout. It returns any other error, and
 // nil, unchanged.
 func adviseIfUnreachable(host string, err error) error {
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		return err // the server has responded
+	}
+
 	var network interface{ Timeout() bool } // the errors of net and net/url have this method
 	if errors.As(err, &network) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("API server %s is not reachable: "+

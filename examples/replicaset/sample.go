@@ -4,7 +4,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -83,7 +85,13 @@ The controller is running. The ReplicaSet default/web is there (%s). Try this in
 
 The controller replaces the pods that you delete or relabel, and logs each change below. Ctrl-C stops it.
 
-`, state, shellWord(os.Getenv("KUBECONFIG")))
+`, state, shellWord(kubeconfigPath()))
+}
+
+// kubeconfigPath returns the kubeconfig of this program, or "" for the default. The flag wins, as
+// in ctrl.GetConfig.
+func kubeconfigPath() string {
+	return cmp.Or(flag.Lookup("kubeconfig").Value.String(), os.Getenv("KUBECONFIG"))
 }
 
 // shellWord quotes a path if a shell might split it or expand a part of it.
