@@ -83,7 +83,7 @@ func (r *ReplicaSet) adopt(ctx context.Context, rs *appsv1.ReplicaSet, pod *core
 		return false, err
 	}
 	if err := r.Client.Patch(ctx, pod, patch); err != nil {
-		return false, wrap(client.IgnoreNotFound(err), "adopt pod "+pod.Name)
+		return false, wrap(ignoreGone(err), "adopt pod "+pod.Name)
 	}
 	log.FromContext(ctx).Info("Adopted a pod", "pod", pod.Name)
 	return true, nil
@@ -101,7 +101,7 @@ func (r *ReplicaSet) release(ctx context.Context, rs *appsv1.ReplicaSet, pod *co
 	}
 	err = r.Client.Patch(ctx, pod, patch)
 	if err != nil {
-		return wrap(client.IgnoreNotFound(err), "release pod "+pod.Name)
+		return wrap(ignoreGone(err), "release pod "+pod.Name)
 	}
 	log.FromContext(ctx).Info("Released a pod", "pod", pod.Name)
 	return nil

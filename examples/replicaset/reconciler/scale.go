@@ -143,7 +143,7 @@ func (r *ReplicaSet) deleteMany(ctx context.Context, rs *appsv1.ReplicaSet, pods
 	err := each(len(pods), func(i int) error {
 		pod := &pods[i] // shared with the cache, and not changed here
 		err := r.Client.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
-		if client.IgnoreNotFound(err) != nil {
+		if ignoreGone(err) != nil {
 			return fmt.Errorf("delete surplus pod %s: %w", pod.Name, err)
 		}
 		gone[i] = true

@@ -108,7 +108,7 @@ func (r *ReplicaSet) updateStatus(ctx context.Context, rs *appsv1.ReplicaSet, st
 	before, after := &appsv1.ReplicaSet{ObjectMeta: meta, Status: rs.Status}, &appsv1.ReplicaSet{ObjectMeta: meta, Status: status}
 	// A merge patch replaces the whole list of conditions. Without the lock, it could erase one that somebody has just added.
 	err := r.Client.Status().Patch(ctx, after, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-	if client.IgnoreNotFound(err) != nil {
+	if ignoreGone(err) != nil {
 		return fmt.Errorf("write status: %w", err)
 	}
 	return nil
