@@ -77,6 +77,7 @@ type watcher struct {
 	result     chan watch.Event
 
 	wantsInitial   bool          // first send all objects that exist
+	initial        view          // the store when Watch was called, until stream takes it
 	markInitialEnd bool          // then send a bookmark that says that these were all
 	progress       chan struct{} // receives when a bookmark was requested
 }
@@ -98,8 +99,10 @@ func (w *watcher) plan() {
 		w.wantsInitial = *send
 		w.markInitialEnd = *send && w.opts.Predicate.AllowWatchBookmarks
 	}
+	// Read now, so that the watch sees each write that follows the call. The newest view always exists.
+	w.initial, _ = w.st.store.viewAt(0, "")
 	if streaming && w.start == 0 && send != nil && !*send {
-		w.start = w.st.store.Revision()
+		w.start = w.initial.rev
 	}
 }
 
@@ -121,12 +124,13 @@ func (w *watcher) run() {
 
 // stream sends the initial objects and then events until the watch ends. The client gets the error as the last event.
 func (w *watcher) stream() error {
-	s := w.st.store
-	if w.start > s.Revision() {
-		return storage.NewTooLargeResourceVersionError(uint64(w.start), uint64(s.Revision()), retrySeconds)
+	s, initial := w.st.store, w.initial
+	w.initial = view{} // or a long watch would keep old objects in memory
+	if w.start > initial.rev {
+		return storage.NewTooLargeResourceVersionError(uint64(w.start), uint64(initial.rev), retrySeconds)
 	}
 	if w.wantsInitial {
-		if err := w.sendInitialObjects(); err != nil {
+		if err := w.sendInitialObjects(initial); err != nil {
 			return err
 		}
 	} else if w.start < w.st.minWatchStart {
@@ -188,12 +192,8 @@ func (w *watcher) follow(sub *subscription) error {
 	}
 }
 
-// sendInitialObjects sends all objects that exist, as added.
-func (w *watcher) sendInitialObjects() error {
-	v, err := w.st.store.viewAt(0, "")
-	if err != nil {
-		return err
-	}
+// sendInitialObjects sends all objects of a view, as added.
+func (w *watcher) sendInitialObjects(v view) (err error) {
 	send := func(v *version) bool {
 		var o *object
 		if o, err = w.st.sharedObject(w.ctx, &v.decoded, v, v.mod); err != nil {
