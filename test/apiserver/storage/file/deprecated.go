@@ -75,9 +75,7 @@ func (s *Store) readFolder() (err error) {
 		return err
 	}
 
-	if err = r.loadSnapshot(); err == nil {
-		err = r.replay()
-	}
+	err = r.load()
 	if _, corrupt := errors.AsType[*CorruptError](err); corrupt {
 		s.fail(err)
 		return nil
@@ -130,7 +128,7 @@ type Report struct {
 
 // Check reads all files of the store in dir, without changing them, and lists any damage in the
 // report. It returns an error if the directory cannot be read at all, for example because it is in
-// use.
+// use, or because a needed snapshot cannot be opened.
 //
 // Deprecated: [Open] checks all files that the store needs.
 func Check(dir string) (Report, error) {

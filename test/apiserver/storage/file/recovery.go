@@ -75,18 +75,32 @@ type recovery struct {
 	fs    FS
 	dir   string
 	files files
+
+	// unreadableErr is why a snapshot that may be intact could not be read, or nil.
+	unreadableErr error
 }
 
 func (r *recovery) path(name string) string { return filepath.Join(r.dir, name) }
 
 func (r *recovery) run() error {
-	if err := r.loadSnapshot(); err != nil {
-		return err
-	}
-	if err := r.replay(); err != nil {
+	if err := r.load(); err != nil {
 		return err
 	}
 	return r.sync()
+}
+
+// load reads a snapshot and the log after it. It returns a *CorruptError only if a repair is the
+// remedy.
+func (r *recovery) load() error {
+	if err := r.loadSnapshot(); err != nil {
+		return err
+	}
+
+	err := r.replay()
+	if _, corrupt := errors.AsType[*CorruptError](err); corrupt && r.unreadableErr != nil {
+		return r.unreadableErr // a repair would give up all that the snapshot contains
+	}
+	return err
 }
 
 // loadSnapshot loads the newest snapshot that can be read. The log contains everything that was written since the one before
@@ -109,6 +123,9 @@ func (r *recovery) loadSnapshot() error {
 		var format *FormatError
 		if errors.As(err, &format) {
 			return err
+		}
+		if _, corrupt := errors.AsType[*CorruptError](err); !corrupt && r.unreadableErr == nil {
+			r.unreadableErr = fmt.Errorf("snapshot %s is needed; make it readable, or move it away to give up its data: %w", name, err)
 		}
 		s.note("snapshot %s cannot be read, an older one is used: %s", name, describeDamage(err))
 		s.nextIndex = newIndex()
@@ -210,7 +227,7 @@ func (r *recovery) applyFrames(fr *frameReader) (begin, end int64, err error) {
 }
 
 // removeIncompleteWrite handles data at the end of the log that is not a frame. If no valid frame follows it, it is a write
-// that was not acknowledged when the process ended, and is removed. Otherwise the log is corrupt.
+// that was not yet on the disk when the process ended, and is removed. Otherwise the log is corrupt.
 func (r *recovery) removeIncompleteWrite(file File, name string, at, size int64, cause error) error {
 	rest := make([]byte, size-at)
 	if _, err := file.ReadAt(rest, at); err != nil {
@@ -219,7 +236,8 @@ func (r *recovery) removeIncompleteWrite(file File, name string, at, size int64,
 	if hasLaterFrame(rest, r.store.log.id.seed(), r.store.rev) {
 		return &CorruptError{File: name, Offset: at, Reason: cause.Error() + ", and valid records follow it"}
 	}
-	r.store.note("%s ends with an incomplete write at byte %d. It was never acknowledged and is ignored", name, at)
+	r.store.note("%s ends with an incomplete write at byte %d, which is ignored. "+
+		"It was never acknowledged, unless it was written in Relaxed mode", name, at)
 	if r.store.opts.ReadOnly {
 		return nil
 	}

@@ -125,8 +125,8 @@ func (s *Store) Close() error {
 	return s.err
 }
 
-// Notes returns what Open found damaged and could repair without losing an acknowledged write, such as an incomplete
-// record at the end of the log.
+// Notes returns the damage that Open has found and worked around, such as an incomplete record at
+// the end of the log. Only Options.Repair and Relaxed mode can lose an acknowledged write that way.
 func (s *Store) Notes() []string { return s.notes }
 
 func (s *Store) note(format string, args ...any) {
