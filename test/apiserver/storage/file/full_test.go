@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -137,4 +138,37 @@ func wantRecoverableFailure(t *testing.T, disk *memFS, failedCall string, openEr
 	store := openTest(t, Options{Dir: fakeDir, FS: disk, Repair: true})
 	wantSameMap(t, failedCall+": keys after a retry", contents(store), wantKeys)
 	noError(t, store.Close())
+}
+
+// A write that finds the disk full leaves no bytes behind, and writes resume when there is room.
+func TestWritesResumeAfterAFullDisk(t *testing.T) {
+	tests := map[string]struct {
+		failing    []string // the operations that find the disk full
+		shortWrite bool
+	}{
+		"half of the frame is written":      {failing: []string{"write"}, shortWrite: true},
+		"no room even to truncate the file": {failing: []string{"write", "truncate", "sync"}},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			disk := newMemFS()
+			store := openTest(t, Options{Dir: fakeDir, FS: disk})
+			noError(t, store.log.file.Truncate(store.log.end)) // as on a system that cannot reserve space
+			disk.fail = func(_ int, operation, _ string) (err error, shortWrite bool) {
+				if slices.Contains(tc.failing, operation) {
+					return syscall.ENOSPC, tc.shortWrite
+				}
+				return nil, false
+			}
+
+			_, err := store.Put(t.Context(), "/refused", []byte(strings.Repeat("x", 1000)), 0)
+			wantErrorIs(t, "Put", err, ErrFull)
+			disk.fail = nil
+			put(t, store, "/a", "1", 0)
+
+			restarted := openTest(t, Options{Dir: fakeDir, FS: disk.killed()})
+			wantSameMap(t, "keys after a restart", contents(restarted), map[string]string{"/a": "1"})
+			wantLen(t, "notes after a restart", restarted.Notes(), 0)
+		})
+	}
 }

@@ -118,12 +118,13 @@ func (l *log) append(kind frameType, count int, rev, now int64) error {
 	if err := l.reserve(end); err != nil {
 		return err
 	}
-	if n, err := l.file.WriteAt(l.buf, l.end); err != nil {
+	if _, err := l.file.WriteAt(l.buf, l.end); err != nil {
 		if !datadir.NoSpace(err) {
 			return fmt.Errorf("write %s: %w", l.name, err)
 		}
 		l.reserved = l.end
-		if n > 0 {
+		// Truncate only if needed: on a full disk that can fail too, which stops all later writes.
+		if l.mayHaveBytesAfterEnd() {
 			// This must be synced: if only zeroes are missing, the frame could be complete after a power cut.
 			if err := errors.Join(l.file.Truncate(l.end), l.file.Sync()); err != nil {
 				return fmt.Errorf("remove an incomplete record from %s: %w", l.name, err)
@@ -142,6 +143,13 @@ func (l *log) append(kind frameType, count int, rev, now int64) error {
 		l.buf = nil // do not keep the memory for a large frame
 	}
 	return nil
+}
+
+// mayHaveBytesAfterEnd reports whether a failed write may have left a part of its frame in the
+// file. The result of WriteAt cannot tell, because os.File reports 0 bytes after a short write.
+func (l *log) mayHaveBytesAfterEnd() bool {
+	size, err := l.file.Size()
+	return err != nil || size > l.end
 }
 
 // reserve makes sure that the segment has disk space up to end.

@@ -339,7 +339,10 @@ func (h *memHandle) WriteAt(b []byte, at int64) (int, error) {
 	}
 	copy(h.file.data[at:], b)
 	h.file.dirty(at, end)
-	return len(b), err
+	if err != nil {
+		return 0, err // os.File.WriteAt does not count the bytes of a write that has failed half-way
+	}
+	return len(b), nil
 }
 
 func (h *memHandle) Close() error { return nil }
