@@ -4,10 +4,13 @@
 package file
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
+
+	"k8s.io/klog/v2"
 )
 
 const (
@@ -31,9 +34,18 @@ func (s *Store) snapshotIfDue() {
 	job, err := s.prepareSnapshot()
 	if err != nil {
 		s.snapshotting.Store(false)
+		s.logSnapshotError(err)
 		return
 	}
-	job.start()
+	job.start(s.logSnapshotError)
+}
+
+// logSnapshotError logs the error of an automatic snapshot, which has no caller to return it to.
+func (s *Store) logSnapshotError(err error) {
+	endedByClose := errors.Is(err, ErrClosed) || errors.Is(err, context.Canceled)
+	if err != nil && !endedByClose {
+		klog.ErrorS(err, "A snapshot has failed, so the data folder grows until one succeeds", "dir", s.opts.Dir)
+	}
 }
 
 // Persist writes a snapshot now and removes the part of the log that is no longer needed. The store does that by itself
@@ -55,7 +67,9 @@ func (s *Store) Persist() error {
 	if err != nil {
 		return err
 	}
-	return <-job.start()
+	result := make(chan error, 1)
+	job.start(func(err error) { result <- err })
+	return <-result
 }
 
 // snapshotJob writes one snapshot file. A [Snapshot], in contrast, is kept in memory.
@@ -65,9 +79,9 @@ type snapshotJob struct {
 	logBytes int64 // size of the log that the snapshot replaces
 }
 
-// start runs the job in a goroutine that Close waits for. The channel receives the result.
-func (j *snapshotJob) start() <-chan error {
-	s, result := j.store, make(chan error, 1)
+// start runs the job in a goroutine that Close waits for. It calls done with the result.
+func (j *snapshotJob) start(done func(error)) {
+	s := j.store
 	started := s.spawn(func() {
 		err := j.run()
 		s.snapshotting.Store(false)
@@ -78,13 +92,12 @@ func (j *snapshotJob) start() <-chan error {
 				return nil
 			}})
 		}
-		result <- err
+		done(err)
 	})
 	if !started {
 		s.snapshotting.Store(false)
-		result <- apiError(ErrClosed)
+		done(apiError(ErrClosed))
 	}
-	return result
 }
 
 // prepareSnapshot begins a new log segment and decides what the snapshot contains: the content at the oldest revision in
