@@ -33,6 +33,13 @@ type customWatches struct {
 var _ generic.RESTOptionsGetter = (*RESTOptionsGetter)(nil)
 
 // NewRESTOptionsGetter wraps the getter of an API server.
+//
+// The server's EtcdOptions still supply that getter. To run without etcd:
+//
+//   - Set their SkipHealthEndpoints, or /readyz and /livez fail.
+//   - Leave their list of servers empty. With a made-up address, each request for /metrics waits 20
+//     seconds for etcd.
+//   - Do not call their Validate, which demands a server.
 func NewRESTOptionsGetter(inner generic.RESTOptionsGetter, s *Store) *RESTOptionsGetter {
 	watches := &customWatches{endWatches: make(map[schema.GroupVersionKind]context.CancelFunc)}
 	return &RESTOptionsGetter{inner: inner, store: s, customWatches: watches}
