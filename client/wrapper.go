@@ -60,7 +60,8 @@ func WithFieldValidation(c Client, validation FieldValidation) Client {
 }
 
 // NewNamespacedClient returns a client that uses the namespace ns where a call sets none, and returns an error
-// where a call sets another one. Cluster-scoped kinds are not affected. An empty ns allows all namespaces.
+// where a call sets another one. But List, Watch and DeleteAllOf use ns instead of the other one.
+// Cluster-scoped kinds are not affected. An empty ns allows all namespaces.
 func NewNamespacedClient(c Client, ns string) Client { return wrap(c, namespaceLayer(ns)) }
 
 // wrappedClient is a client with one layer.

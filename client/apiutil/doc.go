@@ -3,6 +3,4 @@
 
 // Package apiutil finds out what an API object is: its form (see [Form]), its GroupVersionKind, whether the
 // kind is namespaced, and which resource of the API server serves it.
-//
-// It does not import any other package of this module.
 package apiutil

@@ -24,6 +24,7 @@ import (
 // lookups share the request, and others do not wait for it. So a kind can be used as soon as its CRD is installed.
 // A deleted kind stays known until its version is read again, or until the server responds to a client that uses
 // the mapper with 404. A failed request makes the mapper forget nothing.
+// If a CRD is created again with another scope or plural, restart the program.
 //
 // If the extension API server of a group is down, the other groups still work. A lookup that finds nothing for
 // this reason returns an error that wraps ErrResourceDiscoveryFailed; meta.IsNoMatchError is false for it.

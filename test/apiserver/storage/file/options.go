@@ -86,14 +86,15 @@ const (
 
 // Options configure a store. All fields but Dir are optional.
 type Options struct {
-	// Dir is the data folder. It is created if it does not exist. It must be empty in Memory mode.
+	// Dir is the data folder. It is created if it does not exist. It gets the mode 0700, so do not
+	// name a shared folder such as /tmp. In Memory mode, Dir must be "".
 	Dir string
 	// Mode says when a write is acknowledged.
 	Mode Mode
 	// Repair makes Open continue from the state before the damage if the log is corrupt. Later writes are lost. Notes says
 	// what happened.
 	Repair bool
-	// HistoryEvents is how many events are kept whatever their age. Zero means 10,000.
+	// HistoryEvents is how many events are kept whatever their age, up to 100,000. Zero means 10,000.
 	HistoryEvents int
 	// HistoryAge is how long events are kept, if they do not use too much memory. Zero means 5 minutes.
 	HistoryAge time.Duration

@@ -34,7 +34,9 @@ type StorageOptions struct {
 	ResourcePrefix string
 	// GroupResource names the resource in errors and metrics.
 	GroupResource schema.GroupResource
-	// NewFunc returns an empty object. Without it, objects are not shared and watches send no bookmarks.
+	// NewFunc returns an empty object. Without it, objects are not shared, watches send no
+	// bookmarks, and Codec must choose the type in lists and watches by itself. If it cannot, they
+	// report healthy objects as corrupt.
 	NewFunc func() runtime.Object
 }
 
