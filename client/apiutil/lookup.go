@@ -51,7 +51,8 @@ func newQuery(group string, versions ...string) query {
 }
 
 func (q query) covers(gv schema.GroupVersion) bool {
-	inGroup := gv.Group == q.group || q.group == anyNamedGroup && gv.Group != ""
+	matchesWildcard := q.group == anyNamedGroup && gv.Group != ""
+	inGroup := gv.Group == q.group || matchesWildcard
 	return inGroup && (len(q.versions) == 0 || slices.Contains(q.versions, gv.Version))
 }
 
@@ -194,8 +195,18 @@ func (r *refresh) run(ctx context.Context) error {
 // of all groups, that saves requests. For a group that may have changed, the root tells which
 // version is now preferred.
 func (r *refresh) startsAtRoot(c *catalog) bool {
-	changed := func(v version) bool { return (v.unlisted || v.unread && v.kinds != nil) && r.query.covers(v.name) }
-	return r.query.group == anyNamedGroup || !r.query.exact() && slices.ContainsFunc(c.versions, changed)
+	if r.query.group == anyNamedGroup {
+		return true
+	}
+	if r.query.exact() {
+		return false
+	}
+
+	return slices.ContainsFunc(c.versions, func(v version) bool {
+		kindsAreInDoubt := v.unread && v.kinds != nil
+		mayHaveChanged := v.unlisted || kindsAreInDoubt
+		return mayHaveChanged && r.query.covers(v.name)
+	})
 }
 
 // needsRoot reports whether the root document must be read again. A query that is not exact needs
@@ -207,7 +218,10 @@ func (r *refresh) needsRoot(before *catalog) bool {
 	if last.request > r.since || r.answered() {
 		return false
 	}
-	return !r.query.exact() || last.aggregated && r.lostVersion(before)
+	if !r.query.exact() {
+		return true
+	}
+	return last.aggregated && r.lostVersion(before)
 }
 
 // lostVersion reports whether the query covers a version that the catalog before had, and the
@@ -273,7 +287,9 @@ func (r *refresh) versionsToRead() []schema.GroupVersion {
 
 	// An exact query may name versions that the catalog lacks. Try those too, unless an aggregated
 	// root has just shown that they do not exist.
-	if lastRoot := c.roots[apiPath(r.query.group)]; !r.query.exact() || lastRoot.aggregated && lastRoot.request > r.since {
+	lastRoot := c.roots[apiPath(r.query.group)]
+	justListedAll := lastRoot.aggregated && lastRoot.request > r.since
+	if !r.query.exact() || justListedAll {
 		return names
 	}
 

@@ -56,7 +56,9 @@ func (d *lockedDir) checkFile(name string, file *os.File) error {
 	}
 
 	entryInfo, err := d.root.Lstat(name)
-	if errors.Is(err, iofs.ErrNotExist) || err == nil && !os.SameFile(fileInfo, entryInfo) {
+	deleted := errors.Is(err, iofs.ErrNotExist)
+	replaced := err == nil && !os.SameFile(fileInfo, entryInfo)
+	if deleted || replaced {
 		return &datadir.LostError{Dir: d.root.Name(), File: name}
 	}
 	return nil
