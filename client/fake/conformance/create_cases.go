@@ -4,146 +4,348 @@
 package conformance
 
 import (
-	"time"
-
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 )
 
-// createCases creates valid and invalid objects, in each form.
+// This file has the cases that compare the fake client's Create with that of a real API server.
+//
+// A case asserts nothing itself. It makes calls through a Run, which records each returned object
+// or error, and the tests compare that record with the server's in testdata/answers.json. That is
+// why the cases discard errors. The comment of each case says what the server does.
+//
+//   - r.Create, r.Get and r.Patch make a call and record its response.
+//   - r.Say records a value that the case has computed.
+//   - r.Made creates an object, and r.C is the plain client. Neither records anything.
+//
+// A case also names the optional behaviours that the fake client needs in order to respond like the
+// server. Those that record a created object need the set answersCreated, for its UID and the like.
+
+const (
+	mainNamespace = "a" // exists at the start of each case
+	objectName    = "x"
+
+	// caseManager is the field manager that appears in the recorded managedFields.
+	caseManager = client.FieldOwner("case")
+)
+
+// createCases returns all cases for Create. Most run once for each form of object: a typed
+// ConfigMap, an unstructured one, and the custom resource Widget.
 func createCases() []Case {
 	var cases []Case
 	for _, f := range writeForms {
-		for _, v := range createVariants {
-			cases = append(cases, Case{"create/" + f.name + "/" + v.name, v.needs, func(r *Run) {
-				obj := f.make(r, "a", "x")
-				v.change(obj)
-				if r.Create(obj, append([]client.CreateOption{client.FieldOwner("case")}, v.opts...)...) == nil {
-					_ = r.Get(obj)
-				}
-			}})
-		}
-
-		cases = append(cases,
-			Case{"create/" + f.name + "/exists", 0, func(r *Run) {
-				r.Made(f.make(r, "a", "x"))
-				_ = r.Create(f.make(r, "a", "x"))
-				_ = r.Create(f.make(r, "a", "x"), client.DryRunAll)
-			}},
-			Case{"create/" + f.name + "/terminating namespace", fake.Namespaces | answersCreated, func(r *Run) {
-				ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Name("bye")}}
-				r.Made(ns)
-				keep := f.make(r, "bye", "keep")
-				keep.SetFinalizers([]string{"example.com/f"})
-				r.Made(keep)
-				if err := r.C.Delete(r.ctx, ns); err != nil {
-					r.t.Fatal(err)
-				}
-				_ = r.Create(f.make(r, "bye", "x"))
-				if err := r.C.Patch(r.ctx, keep, merge(`{"metadata":{"finalizers":null}}`)); err != nil {
-					r.t.Fatal(err)
-				}
-			}},
-		)
+		cases = append(cases, createCasesFor(f)...)
 	}
-	return append(cases, createExtras...)
+
+	return append(cases,
+		Case{Name: "create/custom/status is dropped", Needs: answersCreated, Run: createWithStatus},
+		Case{Name: "create/unknown field, strict", Run: createUnknownFieldStrictly},
+		Case{Name: "create/unknown field, ignored", Needs: answersCreated, Run: createUnknownFieldLeniently},
+		Case{Name: "create/wrong type", Run: createFieldOfWrongType},
+		Case{Name: "create/large numbers survive", Needs: answersCreated, Run: createLargeNumbers},
+		Case{Name: "create/metadata form", Run: createMetadataOnly},
+		Case{Name: "create/unknown kind", Needs: fake.Validation, Run: createUnknownKind},
+		Case{Name: "create/UID of each is its own", Needs: answersCreated, Run: createTwoObjects},
+	)
 }
 
+// createCasesFor returns the cases for one form of object.
+func createCasesFor(f form) []Case {
+	prefix := "create/" + f.name + "/"
+
+	var cases []Case
+	for _, variant := range createVariants {
+		cases = append(cases, Case{
+			Name:  prefix + variant.name,
+			Needs: variant.needs,
+			Run:   func(r *Run) { variant.run(r, f) },
+		})
+	}
+
+	return append(cases,
+		Case{
+			Name: prefix + "exists",
+			Run:  func(r *Run) { createExisting(r, f) },
+		},
+		Case{
+			Name:  prefix + "terminating namespace",
+			Needs: fake.Namespaces | answersCreated,
+			Run:   func(r *Run) { createInTerminatingNamespace(r, f) },
+		},
+	)
+}
+
+// A createVariant says how one Create differs from that of a plain, valid object. Only the name is
+// required.
 type createVariant struct {
 	name   string
 	needs  fake.Behaviour
-	change func(client.Object)
+	change func(client.Object) // edits the object before it is sent
 	opts   []client.CreateOption
 }
 
-var createVariants = []createVariant{
-	{"plain", answersCreated, func(client.Object) {}, nil},
-	{"labels and annotations", answersCreated, func(o client.Object) {
-		o.SetLabels(map[string]string{"x": "y"})
-		o.SetAnnotations(map[string]string{"example.com/note": "a b"})
-		o.SetFinalizers([]string{"example.com/f"})
-	}, nil},
-	{"generateName", answersCreated, func(o client.Object) { o.SetName(""); o.SetGenerateName("gen-") }, nil},
-	{"long generateName", answersCreated, func(o client.Object) { o.SetName(""); o.SetGenerateName(longName) }, nil},
-	{"no name", fake.Validation, func(o client.Object) { o.SetName("") }, nil},
-	{"with a resourceVersion", 0, func(o client.Object) { o.SetResourceVersion("5") }, nil},
-	{"with a UID", answersCreated, func(o client.Object) { o.SetUID("mine") }, nil},
-	{"with a generation", answersCreated, func(o client.Object) { o.SetGeneration(7) }, nil},
-	{"with a deletionTimestamp", answersCreated, func(o client.Object) {
-		o.SetDeletionTimestamp(ptr.To(metav1.NewTime(time.Unix(0, 0))))
-		o.SetDeletionGracePeriodSeconds(ptr.To[int64](5))
-	}, nil},
-	{"with a creationTimestamp", answersCreated, func(o client.Object) { o.SetCreationTimestamp(metav1.NewTime(time.Unix(0, 0))) }, nil},
-	{"bad name", fake.Validation, func(o client.Object) { o.SetName("Bad_Name") }, nil},
-	{"bad label", fake.Validation, func(o client.Object) { o.SetLabels(map[string]string{"bad label!": "x"}) }, nil},
-	{"bad label value", fake.Validation, func(o client.Object) { o.SetLabels(map[string]string{"x": "no spaces"}) }, nil},
-	{"bad annotation", fake.Validation, func(o client.Object) { o.SetAnnotations(map[string]string{"/": "x"}) }, nil},
-	{"bad owner", fake.Validation, func(o client.Object) { o.SetOwnerReferences([]metav1.OwnerReference{{Kind: "X"}}) }, nil},
-	{"two controllers", fake.Validation, func(o client.Object) {
-		one := metav1.OwnerReference{APIVersion: "v1", Kind: "X", Name: "x", UID: "1", Controller: ptr.To(true)}
-		two := one
-		two.UID, two.Name = "2", "y"
-		o.SetOwnerReferences([]metav1.OwnerReference{one, two})
-	}, nil},
-	{"no namespace", fake.Namespaces, func(o client.Object) { o.SetNamespace("") }, nil},
-	{"absent namespace", fake.Namespaces, func(o client.Object) { o.SetNamespace("no-such-namespace") }, nil},
-	{"dry run", answersCreated, func(client.Object) {}, []client.CreateOption{client.DryRunAll}},
-	{"bad dry run", 0, func(client.Object) {}, []client.CreateOption{&client.CreateOptions{DryRun: []string{"Some"}}}},
-	{"with an owner", answersCreated, func(client.Object) {}, []client.CreateOption{client.FieldOwner("maker")}},
+// run records the response to the Create. If that succeeds, it also records what was stored.
+func (v createVariant) run(r *Run, f form) {
+	obj := f.make(r, mainNamespace, objectName)
+	if v.change != nil {
+		v.change(obj)
+	}
+
+	opts := append([]client.CreateOption{caseManager}, v.opts...)
+	if err := r.Create(obj, opts...); err == nil {
+		_ = r.Get(obj)
+	}
 }
 
-var createExtras = []Case{
-	{"create/custom/status is dropped", answersCreated, func(r *Run) {
-		w := r.widget("a", "x")
-		w.Object["status"] = map[string]any{"phase": "Ready"}
-		_ = r.Create(w, client.FieldOwner("case"))
-	}},
-	{"create/unknown field, strict", 0, func(r *Run) {
-		u := asUnstructured(r.configMap("a", "x"))
-		u.Object["dada"] = "x"
-		_ = r.Create(u, client.FieldValidation("Strict"))
-	}},
-	{"create/unknown field, ignored", answersCreated, func(r *Run) {
-		u := asUnstructured(r.configMap("a", "x"))
-		u.Object["dada"] = "x"
-		_ = r.Create(u, client.FieldValidation("Ignore"), client.FieldOwner("case"))
-	}},
-	{"create/wrong type", 0, func(r *Run) {
-		u := asUnstructured(r.configMap("a", "x"))
-		u.Object["data"] = "x"
-		_ = r.Create(u)
-	}},
-	{"create/large numbers survive", answersCreated, func(r *Run) {
-		w := r.widget("a", "x")
-		w.Object["spec"] = map[string]any{"big": int64(9007199254740993), "extra": map[string]any{"f": 1.5, "n": int64(-9007199254740993)}}
-		_ = r.Create(w, client.FieldOwner("case"))
-		big, _, _ := unstructured.NestedInt64(w.Object, "spec", "big")
-		r.Say("exactly", big == 9007199254740993)
-		_ = r.Patch(w, merge(`{"metadata":{"labels":{"x":"y"}}}`), client.FieldOwner("case"))
-		big, _, _ = unstructured.NestedInt64(w.Object, "spec", "big")
-		r.Say("exactly", big == 9007199254740993)
-	}},
-	{"create/metadata form", 0, func(r *Run) {
-		_ = r.Create(metadata(r.configMap("a", "x"), configMapKind))
-	}},
-	{"create/unknown kind", fake.Validation, func(r *Run) {
-		u := r.widget("a", "x")
-		u.SetKind("Gizmo")
-		_ = r.Create(u)
-	}},
-	{"create/UID of each is its own", answersCreated, func(r *Run) {
-		seen := map[types.UID]bool{}
-		for _, n := range []string{"x", "y"} {
-			o := r.configMap("a", n)
-			_ = r.Create(o, client.FieldOwner("case"))
-			seen[o.UID] = true
-		}
-		r.Say("UIDs", len(seen))
-	}},
+var createVariants = []createVariant{
+	{
+		// The server adds a UID, a resourceVersion, a creation time and managedFields.
+		name:  "plain",
+		needs: answersCreated,
+	},
+	{
+		// Valid metadata is stored as it was sent.
+		name:  "labels and annotations",
+		needs: answersCreated,
+		change: func(o client.Object) {
+			o.SetLabels(map[string]string{"x": "y"})
+			o.SetAnnotations(map[string]string{"example.com/note": "a b"})
+			o.SetFinalizers([]string{"example.com/f"})
+		},
+	},
+	{
+		// The name is the prefix with a random suffix.
+		name:  "generateName",
+		needs: answersCreated,
+		change: func(o client.Object) {
+			o.SetName("")
+			o.SetGenerateName("gen-")
+		},
+	},
+	{
+		// The prefix is cut, so that the name has 63 characters.
+		name:  "long generateName",
+		needs: answersCreated,
+		change: func(o client.Object) {
+			o.SetName("")
+			o.SetGenerateName(longName)
+		},
+	},
+	{
+		// Invalid: an object needs a name or a prefix.
+		name:   "no name",
+		needs:  fake.Validation,
+		change: func(o client.Object) { o.SetName("") },
+	},
+	{
+		// Both refuse it, but with different errors; see Differences.
+		name:   "with a resourceVersion",
+		change: func(o client.Object) { o.SetResourceVersion("5") },
+	},
+	{
+		// The server replaces the UID with its own.
+		name:   "with a UID",
+		needs:  answersCreated,
+		change: func(o client.Object) { o.SetUID("mine") },
+	},
+	{
+		// A custom resource starts at generation 1. A ConfigMap keeps what was sent.
+		name:   "with a generation",
+		needs:  answersCreated,
+		change: func(o client.Object) { o.SetGeneration(7) },
+	},
+	{
+		// The server clears both fields.
+		name:  "with a deletionTimestamp",
+		needs: answersCreated,
+		change: func(o client.Object) {
+			o.SetDeletionTimestamp(new(metav1.Unix(0, 0)))
+			o.SetDeletionGracePeriodSeconds(new(int64(5)))
+		},
+	},
+	{
+		// The server replaces the time with its own.
+		name:   "with a creationTimestamp",
+		needs:  answersCreated,
+		change: func(o client.Object) { o.SetCreationTimestamp(metav1.Unix(0, 0)) },
+	},
+	{
+		// Invalid: a name has no capitals or underscores.
+		name:   "bad name",
+		needs:  fake.Validation,
+		change: func(o client.Object) { o.SetName("Bad_Name") },
+	},
+	{
+		// Invalid: the key is no qualified name.
+		name:   "bad label",
+		needs:  fake.Validation,
+		change: func(o client.Object) { o.SetLabels(map[string]string{"bad label!": "x"}) },
+	},
+	{
+		// Invalid: the value has a space.
+		name:   "bad label value",
+		needs:  fake.Validation,
+		change: func(o client.Object) { o.SetLabels(map[string]string{"x": "no spaces"}) },
+	},
+	{
+		// Invalid: both parts of the key are empty.
+		name:   "bad annotation",
+		needs:  fake.Validation,
+		change: func(o client.Object) { o.SetAnnotations(map[string]string{"/": "x"}) },
+	},
+	{
+		// Invalid: the owner reference lacks its apiVersion, name and UID.
+		name:   "bad owner",
+		needs:  fake.Validation,
+		change: func(o client.Object) { o.SetOwnerReferences([]metav1.OwnerReference{{Kind: "X"}}) },
+	},
+	{
+		// Invalid: only one owner can be the controller.
+		name:  "two controllers",
+		needs: fake.Validation,
+		change: func(o client.Object) {
+			o.SetOwnerReferences([]metav1.OwnerReference{
+				{APIVersion: "v1", Kind: "X", Name: "x", UID: "1", Controller: new(true)},
+				{APIVersion: "v1", Kind: "X", Name: "y", UID: "2", Controller: new(true)},
+			})
+		},
+	},
+	{
+		// The call fails, because the kind is namespaced.
+		name:   "no namespace",
+		needs:  fake.Namespaces,
+		change: func(o client.Object) { o.SetNamespace("") },
+	},
+	{
+		// NotFound, with the name of the namespace.
+		name:   "absent namespace",
+		needs:  fake.Namespaces,
+		change: func(o client.Object) { o.SetNamespace("no-such-namespace") },
+	},
+	{
+		// Create returns the object, but Get does not find it.
+		name:  "dry run",
+		needs: answersCreated,
+		opts:  []client.CreateOption{client.DryRunAll},
+	},
+	{
+		// Invalid: the only mode of a dry run is "All".
+		name: "bad dry run",
+		opts: []client.CreateOption{&client.CreateOptions{DryRun: []string{"Some"}}},
+	},
+	{
+		// The owner is a field manager here, and appears in managedFields.
+		name:  "with an owner",
+		needs: answersCreated,
+		opts:  []client.CreateOption{client.FieldOwner("maker")},
+	},
+}
+
+// createExisting gets AlreadyExists for a name that is taken, also in a dry run.
+func createExisting(r *Run, f form) {
+	r.Made(f.make(r, mainNamespace, objectName))
+
+	_ = r.Create(f.make(r, mainNamespace, objectName))
+	_ = r.Create(f.make(r, mainNamespace, objectName), client.DryRunAll)
+}
+
+// createInTerminatingNamespace gets Forbidden in a namespace that is being deleted.
+func createInTerminatingNamespace(r *Run, f form) {
+	const terminating = "bye"
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Name(terminating)}}
+	r.Made(namespace)
+
+	// An object with a finalizer keeps the deletion from finishing.
+	blocker := f.make(r, terminating, "keep")
+	blocker.SetFinalizers([]string{"example.com/f"})
+	r.Made(blocker)
+	if err := r.C.Delete(r.ctx, namespace); err != nil {
+		r.t.Fatal(err)
+	}
+
+	_ = r.Create(f.make(r, terminating, objectName))
+
+	// Let the deletion finish.
+	if err := r.C.Patch(r.ctx, blocker, merge(`{"metadata":{"finalizers":null}}`)); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// createWithStatus gets a Widget without its status, which only the status subresource can write.
+func createWithStatus(r *Run) {
+	widget := r.widget(mainNamespace, objectName)
+	widget.Object["status"] = map[string]any{"phase": "Ready"}
+	_ = r.Create(widget, caseManager)
+}
+
+// createUnknownFieldStrictly gets a BadRequest that names the unknown field.
+func createUnknownFieldStrictly(r *Run) {
+	_ = r.Create(misspelledConfigMap(r), client.FieldValidation(metav1.FieldValidationStrict))
+}
+
+// createUnknownFieldLeniently gets the ConfigMap without the unknown field.
+func createUnknownFieldLeniently(r *Run) {
+	_ = r.Create(misspelledConfigMap(r), client.FieldValidation(metav1.FieldValidationIgnore), caseManager)
+}
+
+// misspelledConfigMap returns a ConfigMap with the unknown field "dada", a typo for "data".
+func misspelledConfigMap(r *Run) client.Object {
+	configMap := asUnstructured(r.configMap(mainNamespace, objectName))
+	configMap.Object["dada"] = "x"
+	return configMap
+}
+
+// createFieldOfWrongType gets BadRequest for a string in the place of a map.
+func createFieldOfWrongType(r *Run) {
+	configMap := asUnstructured(r.configMap(mainNamespace, objectName))
+	configMap.Object["data"] = "x"
+	_ = r.Create(configMap)
+}
+
+// createLargeNumbers gets a large integer back exactly, from Create and from an unrelated Patch.
+func createLargeNumbers(r *Run) {
+	const large int64 = 1<<53 + 1 // the first integer that a float64 cannot hold
+	widget := r.widget(mainNamespace, objectName)
+	widget.Object["spec"] = map[string]any{
+		"big":   large,
+		"extra": map[string]any{"f": 1.5, "n": -large}, // the schema does not describe these fields
+	}
+	isExact := func() bool {
+		got, _, _ := unstructured.NestedInt64(widget.Object, "spec", "big")
+		return got == large
+	}
+
+	_ = r.Create(widget, caseManager)
+	r.Say("exactly", isExact())
+
+	_ = r.Patch(widget, merge(`{"metadata":{"labels":{"x":"y"}}}`), caseManager)
+	r.Say("exactly", isExact())
+}
+
+// createMetadataOnly gets an error from a real client, which sends no PartialObjectMetadata. The
+// fake client accepts it on purpose; see Differences.
+func createMetadataOnly(r *Run) {
+	_ = r.Create(metadata(r.configMap(mainNamespace, objectName), configMapKind))
+}
+
+// createUnknownKind gets a NoMatch error for a kind that has no CustomResourceDefinition.
+func createUnknownKind(r *Run) {
+	obj := r.widget(mainNamespace, objectName)
+	obj.SetKind("Gizmo")
+	_ = r.Create(obj)
+}
+
+// createTwoObjects gets two different UIDs.
+func createTwoObjects(r *Run) {
+	first := r.configMap(mainNamespace, "x")
+	second := r.configMap(mainNamespace, "y")
+
+	_ = r.Create(first, caseManager)
+	_ = r.Create(second, caseManager)
+	r.Say("UIDs", sets.New(first.UID, second.UID).Len())
 }
