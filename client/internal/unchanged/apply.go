@@ -15,105 +15,166 @@ import (
 	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
-// applied reports whether the apply w is already in effect: its field manager owns exactly the
-// fields in the body, and obj has the same values in them. objJSON is the result of jsonIfCustom.
-func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
-	// structured-merge-diff panics on a RawExtension that is not JSON. applied then returns false,
-	// so the write is sent.
-	defer func() { _ = recover() }()
+// This file decides whether a server-side apply is already in effect.
+//
+// An apply sets values, and makes its field manager the owner of exactly the fields in its body.
+// The server records them as a field set in the manager's entry of managedFields:
+//
+//	body:       {"metadata": {"name": "web", "labels": {"app": "web"}}, "data": {"k": "v"}}
+//	field set:  {"f:metadata": {"f:labels": {"f:app": {}}}, "f:data": {"f:k": {}}}
+//
+// So an apply is in effect if the object has the body's values, and the field set lists the body's
+// fields and no others. comparison.sameFields checks both. This file prepares its input, and deals
+// with the fields that nobody owns, such as the name above. As in that method, want is a part of
+// the body, and have is the same part of the object.
 
-	want := maps.Clone(w.Tree)
-	if want == nil {
-		if strictErrs, err := kjson.UnmarshalStrict(w.Body, &want); err != nil || len(strictErrs) > 0 {
-			return false
+// metadataElement is the key of an object's metadata in a field set.
+const metadataElement = "f:metadata"
+
+// applied reports whether the apply w is already in effect in obj. It returns false if it cannot
+// tell. objJSON is the encoding of obj, or nil if obj can be read directly; see jsonIfCustom.
+func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
+	// structured-merge-diff panics on a RawExtension that is not JSON. It reads obj lazily, so that
+	// can happen at any point of the comparison.
+	defer func() {
+		if recover() != nil {
+			inEffect = false
 		}
-	}
+	}()
 
-	fieldSets := ownersOf(w, want, obj)
-	wantMeta, hasMeta := want["metadata"].(object)
+	want, ok := decodeBody(w)
+	if !ok {
+		return false
+	}
+	fieldSets, ok := ownersOf(w, want, obj)
+	if !ok {
+		return false
+	}
 	have, err := valueOf(obj, objJSON)
-	if fieldSets.ours == nil || !hasMeta || err != nil {
-		return false
-	}
-	haveMeta, hasMeta := have.AsMap().Get("metadata")
-	if !hasMeta {
+	if err != nil {
 		return false
 	}
 
-	c := comparison{allocator: value.NewFreelistAllocator(), defaultsFieldRef: defaultsFieldRef(w, obj)}
-
-	// These fields identify the object or are preconditions, so no manager owns them. One that
-	// differs is not dropped, and makes sameFields fail.
-	wantMeta = maps.Clone(wantMeta)
-	c.dropEqual(wantMeta, haveMeta, "name", "namespace", "uid", "resourceVersion")
-	c.dropEqual(want, have, "apiVersion", "kind")
-	if !c.sameFields(fieldSets.at([]byte("f:metadata")), wantMeta, haveMeta) {
+	c := comparison{
+		allocator:        value.NewFreelistAllocator(),
+		defaultsFieldRef: mayDefaultFieldRef(w, obj),
+	}
+	metadataSets := fieldSets.at([]byte(metadataElement))
+	if !c.sameMetadata(metadataSets, want, have) {
 		return false
 	}
 
-	// Compare everything else. If the body sets no other metadata, f:metadata stays in the field
-	// set, so that the comparison fails if the manager still owns some.
-	delete(want, "metadata")
-	if len(wantMeta) > 0 {
-		fieldSets.ours = slices.DeleteFunc(fieldSets.ours, func(m rawjson.Member) bool {
-			return string(m.Name) == "f:metadata"
-		})
+	// The metadata is done, so remove it from the field set. An element without fields stays, and
+	// fails the next comparison, because the apply would remove it from managedFields.
+	if metadataSets.count() > 0 {
+		fieldSets.ours = slices.DeleteFunc(fieldSets.ours, isMetadataElement)
 	}
-	return c.sameFields(fieldSets, want, have)
+	return c.sameContent(fieldSets, want, have)
 }
 
-// ownersOf splits the managedFields of obj into the field set of the apply w and all the others. It
-// returns no field sets if any entry is unreadable.
-func ownersOf(w *Write, body object, obj metav1.Object) (fieldSets owners) {
+func isMetadataElement(element rawjson.Member) bool { return string(element.Name) == metadataElement }
+
+// decodeBody returns the body of w as a map from which the caller may delete keys. ok is false if
+// the body is not JSON, or has a key twice.
+func decodeBody(w *Write) (body object, ok bool) {
+	if w.Tree != nil {
+		return maps.Clone(w.Tree), true
+	}
+	strictErrs, err := kjson.UnmarshalStrict(w.Body, &body)
+	return body, err == nil && len(strictErrs) == 0
+}
+
+// ownersOf splits the managedFields of obj into the field set of the apply w and all the others. ok
+// is false if w has no field set yet, or if any entry is unreadable.
+func ownersOf(w *Write, body object, obj metav1.Object) (fieldSets owners, ok bool) {
 	for _, entry := range obj.GetManagedFields() {
 		if entry.FieldsV1 == nil {
-			return owners{}
+			return owners{}, false
+		}
+		fields, isObject := rawjson.ObjectOf(entry.FieldsV1.GetRawBytes())
+		if !isObject {
+			return owners{}, false
 		}
 
-		fields, ok := rawjson.ObjectOf(entry.FieldsV1.GetRawBytes())
-		switch {
-		case !ok:
-			return owners{}
-		case isEntryOf(w, body, entry):
+		// A field set is valid only for the API version in which it was applied.
+		if isEntryOf(w, entry) && body["apiVersion"] == entry.APIVersion {
 			fieldSets.ours = fields
-		default:
+		} else {
 			fieldSets.others = append(fieldSets.others, fields)
 		}
 	}
-	return fieldSets
+	return fieldSets, fieldSets.ours != nil
 }
 
 // isEntryOf reports whether entry is the managedFields entry that the apply w would replace.
-func isEntryOf(w *Write, body object, entry metav1.ManagedFieldsEntry) bool {
-	return entry.Manager == w.Manager && entry.Operation == metav1.ManagedFieldsOperationApply &&
-		entry.Subresource == w.SubResource && body["apiVersion"] == entry.APIVersion
+func isEntryOf(w *Write, entry metav1.ManagedFieldsEntry) bool {
+	return entry.Manager == w.Manager &&
+		entry.Operation == metav1.ManagedFieldsOperationApply &&
+		entry.Subresource == w.SubResource
 }
 
-// defaultsFieldRef reports whether the comparison may fill in the default apiVersion of a fieldRef,
-// as in an environment variable. That is the only common default inside an atomic value.
+// sameMetadata reports whether the metadata of the body want is in effect in the object have.
+func (c comparison) sameMetadata(metadataSets owners, want object, have value.Value) bool {
+	wantMetadata, ok := want["metadata"].(object)
+	if !ok {
+		return false
+	}
+	haveMetadata, ok := have.AsMap().Get("metadata")
+	if !ok {
+		return false
+	}
+
+	// These fields identify the object or are preconditions, so no field set lists them. One that
+	// differs is not dropped, and makes sameFields fail.
+	wantMetadata = maps.Clone(wantMetadata)
+	c.dropEqual(wantMetadata, haveMetadata, "name", "namespace", "uid", "resourceVersion")
+	return c.sameFields(metadataSets, wantMetadata, haveMetadata)
+}
+
+// sameContent is like sameMetadata for the rest of the body. It deletes keys from want.
+func (c comparison) sameContent(fieldSets owners, want object, have value.Value) bool {
+	delete(want, "metadata")
+	c.dropEqual(want, have, "apiVersion", "kind") // no field set lists these either
+	return c.sameFields(fieldSets, want, have)
+}
+
+// mayDefaultFieldRef reports whether the comparison may fill in the default apiVersion of a
+// fieldRef, as in a container's environment variable. A fieldRef is owned and compared as a whole,
+// so a body that omits its apiVersion would otherwise never match.
 //
-// If the body omits that apiVersion, the server sees a change until it has applied the defaults. It
-// then takes the field away from other managers, and updates the timestamp of the managedFields
-// entry. So skipping is safe only if a single manager owns fieldRefs, and the entries would keep
-// their order.
-func defaultsFieldRef(w *Write, obj metav1.Object) bool {
-	ownerCount := 0
-	for _, entry := range obj.GetManagedFields() {
-		if entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:fieldRef"`)) {
-			ownerCount++
-		}
-	}
-	return ownerCount == 1 && slices.Contains([]string{"", "apps", "batch"}, w.Kind.Group) && !mayReorder(w, obj)
+// The server, too, sees a change in such a body until it has applied the defaults. That has two
+// side effects, and the apply is a no-op only if neither matters:
+//
+//   - Other managers lose the fieldRef. So a single manager must own all fieldRefs.
+//   - The entry of w gets a new time, by which managedFields is sorted. So it must be last already.
+func mayDefaultFieldRef(w *Write, obj metav1.Object) bool {
+	entries := obj.GetManagedFields()
+	return countFieldRefOwners(entries) == 1 && hasPodSpecs(w.Kind.Group) && isLastApply(w, entries)
 }
 
-// mayReorder reports whether the last apply entry in managedFields belongs to another manager or
-// subresource than w. The server sorts the entries by time, so a new timestamp on the entry of w
-// would then change their order.
-func mayReorder(w *Write, obj metav1.Object) (otherIsLast bool) {
-	for _, entry := range obj.GetManagedFields() {
-		if entry.Operation == metav1.ManagedFieldsOperationApply {
-			otherIsLast = entry.Manager != w.Manager || entry.Subresource != w.SubResource
+func countFieldRefOwners(entries []metav1.ManagedFieldsEntry) int {
+	count := 0
+	for _, entry := range entries {
+		if entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:fieldRef"`)) {
+			count++
 		}
 	}
-	return otherIsLast
+	return count
+}
+
+// hasPodSpecs reports whether group is a built-in API group with pods or pod templates. Only there
+// is the default of a fieldRef known.
+func hasPodSpecs(group string) bool {
+	const coreGroup = ""
+	return group == coreGroup || group == "apps" || group == "batch"
+}
+
+// isLastApply reports whether no entry of another apply follows that of w.
+func isLastApply(w *Write, entries []metav1.ManagedFieldsEntry) bool {
+	for _, entry := range slices.Backward(entries) {
+		if entry.Operation == metav1.ManagedFieldsOperationApply {
+			return isEntryOf(w, entry)
+		}
+	}
+	return true
 }
