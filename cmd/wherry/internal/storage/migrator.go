@@ -49,14 +49,14 @@ func (m migrator) ask(ctx context.Context) bool {
 // request creates a StorageVersionMigration, waits for its result and deletes it again.
 func (m migrator) request(ctx context.Context) error {
 	// List the objects first. If they cannot be read, the migrator would wait without saying why.
-	count := 0
-	if err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(*metav1.PartialObjectMetadata) error {
-		count++
+	before := map[types.UID]string{} // the resourceVersion of each object
+	if err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(obj *metav1.PartialObjectMetadata) error {
+		before[obj.UID] = obj.ResourceVersion
 		return nil
 	}); err != nil {
 		return err
 	}
-	if count == 0 {
+	if len(before) == 0 {
 		return errors.New("there are no objects")
 	}
 
@@ -76,12 +76,52 @@ func (m migrator) request(ctx context.Context) error {
 			return err
 		}
 
-		m.say("Objects: %d. Waiting for Kubernetes' storage version migrator (StorageVersionMigration %s).", count, request.GetName())
+		m.say("Objects: %d. Waiting for Kubernetes' storage version migrator (StorageVersionMigration %s).", len(before), request.GetName())
 		err = m.await(ctx, requests, request.GetName())
 		m.withdraw(ctx, requests, request.GetName())
-		return err
+		if err != nil {
+			return err
+		}
+		return m.confirm(ctx, before)
 	}
 	return errors.New("the API server does not support it")
+}
+
+// confirm checks the migrator's success, by patching each object that still has the resourceVersion
+// from before. Such an object usually needed no migration. But the migrator also skips an object if
+// a webhook denies the write with a status code that looks like a concurrent update or a deletion.
+func (m migrator) confirm(ctx context.Context, before map[types.UID]string) error {
+	err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(obj *metav1.PartialObjectMetadata) error {
+		if obj.ResourceVersion != before[obj.UID] {
+			return nil
+		}
+		_, err := m.sendEmptyPatch(ctx, obj)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	m.say("The migrator has rewritten every object.")
+	return nil
+}
+
+// sendEmptyPatch makes the server store obj in the storage version. It reports whether the object
+// has been written or deleted since it was read.
+func (m migrator) sendEmptyPatch(ctx context.Context, obj *metav1.PartialObjectMetadata) (changed bool, err error) {
+	client := m.metadata.Resource(m.crd.resource(m.crd.storageVersion())).Namespace(obj.Namespace)
+	result, err := client.Patch(ctx, obj.Name, types.MergePatchType, []byte("{}"), patchOptions)
+	if err == nil {
+		return result.ResourceVersion != obj.ResourceVersion, nil
+	}
+
+	// A webhook can answer NotFound too, so only a read shows that the object is gone.
+	if apierrors.IsNotFound(err) {
+		if _, readErr := client.Get(ctx, obj.Name, metav1.GetOptions{}); apierrors.IsNotFound(readErr) {
+			return true, nil
+		}
+	}
+	return false, err
 }
 
 // migratorStatus is the status of a StorageVersionMigration.
@@ -123,7 +163,6 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 		case err != nil:
 			return err
 		case status.is("Succeeded"):
-			m.say("The migrator has rewritten every object.")
 			return nil
 		case status.is("Failed"):
 			return fmt.Errorf("it failed: %s", status.message("Failed"))
@@ -157,9 +196,8 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 func (m migrator) wake(ctx context.Context) error {
 	resource, errWritten := m.crd.resource(m.crd.storageVersion()), errors.New("written")
 	err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error {
-		result, err := m.metadata.Resource(resource).Namespace(obj.Namespace).
-			Patch(ctx, obj.Name, types.MergePatchType, []byte("{}"), patchOptions)
-		if apierrors.IsNotFound(err) || err == nil && result.ResourceVersion != obj.ResourceVersion {
+		changed, err := m.sendEmptyPatch(ctx, obj)
+		if changed {
 			return errWritten // stop iterating: a write or a deletion has produced an event
 		}
 		return err
@@ -196,8 +234,11 @@ func (m migrator) withdraw(ctx context.Context, requests dynamic.ResourceInterfa
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
 	defer cancel()
 
-	if err := requests.Delete(ctx, name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		m.say("Warning: delete the StorageVersionMigration %s yourself: %v.", name, err)
+	if err := requests.Delete(ctx, name, metav1.DeleteOptions{}); err != nil {
+		// A webhook can answer NotFound too, so only a read shows that the request is gone.
+		if _, readErr := requests.Get(ctx, name, metav1.GetOptions{}); !apierrors.IsNotFound(readErr) {
+			m.say("Warning: delete the StorageVersionMigration %s yourself: %v.", name, err)
+		}
 	}
 	if err := m.keepStoredVersions(ctx); err != nil {
 		m.say("Warning: do not trust storedVersions until this command has succeeded: %v.", err)

@@ -33,6 +33,9 @@ func TestWithMigrator(t *testing.T) {
 		testDeniedUpdate(newFixture(t, s), http.StatusInternalServerError)
 	})
 	t.Run("early failure", func(t *testing.T) { testMigratorFailsEarly(newFixture(t, s)) })
+	t.Run("skipped as deleted", func(t *testing.T) { testSkippedObject(newFixture(t, s), http.StatusNotFound) })
+	t.Run("skipped as updated", func(t *testing.T) { testSkippedObject(newFixture(t, s), http.StatusConflict) })
+	t.Run("failed cleanup", func(t *testing.T) { testFailedCleanup(newFixture(t, s)) })
 }
 
 // Without --cluster, the server has the migrator's API but not its controller, so Migrate rewrites
@@ -159,6 +162,32 @@ func testDeniedUpdate(f *fixture, statusCode int) {
 	f.migrateAndWantOutput("storedVersions is [v1].")
 	f.removeOldVersion()
 	f.wantReadable("a", "b", "c")
+}
+
+// The migrator skips an object after some status codes, although a webhook can deny with any code.
+func testSkippedObject(f *fixture, statusCode int) {
+	f.createBackups("a")
+	_, err := f.applyBackup("v1", "b", `{"name":"b"}`) // its managed fields need no patch
+	must(f.t, err)
+	f.switchStorageToV1()
+	f.denyUpdatesOf("b", statusCode)
+
+	f.migrateAndWantError("default/b: admission webhook")
+
+	f.wantStoredVersions("v1alpha1", "v1")
+}
+
+// A StorageVersionMigration that is left behind causes a warning, even if the answer was NotFound.
+func testFailedCleanup(f *fixture) {
+	f.createBackups("a")
+	f.switchStorageToV1()
+	answerNotFound := func(r *http.Request) {
+		if r.Method == http.MethodDelete {
+			r.URL.Path += "-missing"
+		}
+	}
+
+	f.migrateAndWantOutput("Warning: delete the StorageVersionMigration", answerNotFound)
 }
 
 func testServerWithoutMigratorAPI(f *fixture) {
