@@ -97,8 +97,9 @@ leaves storedVersions unchanged.
 A retired version that remains in managed fields makes server-side apply fail. One that
 remains in an owner reference prevents the child from being deleted along with its
 owner. Any object can have such a reference, so the command lists every resource in the
-cluster. It prints a warning for each resource that it cannot list. If you see this warning,
-run the command again as a cluster administrator. If it runs out of time, raise --timeout.
+cluster. In API groups with several versions, it also reads the CRDs. It prints a warning
+for each resource that it cannot check. If a permission is missing, run the command again
+as a cluster administrator. If it runs out of time, raise --timeout.
 
 If a version is still served and was never stored, the command regards it as old only when
 it is deprecated. Before you retire such a version, add the marker

@@ -83,7 +83,7 @@ type fixture struct {
 // newFixture creates a CRD that stores v1alpha1 and also serves v1.
 func newFixture(t *testing.T, s server) *fixture {
 	t.Helper()
-	group := strings.ToLower(strings.NewReplacer("/", ".", "_", "-").Replace(t.Name())) + ".example.com"
+	group := strings.ToLower(strings.NewReplacer("/", ".", "_", "-", "#", "-").Replace(t.Name())) + ".example.com"
 	f := &fixture{
 		server:     s,
 		t:          t,

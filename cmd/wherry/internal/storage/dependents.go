@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
@@ -29,9 +30,9 @@ func rewriteDependents(ctx context.Context, m *migration) error {
 		return err
 	}
 
-	p := &pass{migration: m, edit: m.crd.moveOwnerReferences}
+	p := &dependentsPass{pass: pass{migration: m}}
 	for _, resource := range resources {
-		err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error { return p.patch(ctx, resource, obj) })
+		err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error { return p.rewrite(ctx, resource, obj) })
 		if errors.Is(err, errGaveUp) || ctx.Err() != nil {
 			return p.outcome(cmp.Or(err, ctx.Err()))
 		}
@@ -40,13 +41,65 @@ func rewriteDependents(ctx context.Context, m *migration) error {
 		}
 	}
 
-	m.say("Objects with owner references to an old version: %d.", p.written)
+	m.say("Objects with owner references to an old version: %d.", p.moved)
+	if p.repaired > 0 {
+		m.say("Objects whose owner references an earlier run still managed: %d. "+
+			"If your operator has released any with server-side apply, check that their references are gone.", p.repaired)
+	}
 	if len(unchecked) > 0 {
 		m.say("Warning: some resources were not checked. "+
 			"Objects of these types that are owned by a %s may not be deleted with their owner.\n  %s",
 			m.crd.Spec.Names.Kind, strings.Join(unchecked, "\n  "))
+		m.say("Another run finds these references only if their version is deprecated or no longer served.")
 	}
 	return p.outcome(nil)
+}
+
+// A dependentsPass is a pass over the objects of all resources.
+type dependentsPass struct {
+	pass
+	moved    int // the objects whose owner references were updated
+	repaired int // the objects that only had this command as a field manager, from an earlier run
+}
+
+// rewrite updates the owner references of obj, and then gives them back to their field managers.
+// Like patch, it returns an error only if the whole pass must stop.
+func (p *dependentsPass) rewrite(ctx context.Context, resource schema.GroupVersionResource, obj *metav1.PartialObjectMetadata) error {
+	if !slices.ContainsFunc(obj.OwnerReferences, p.crd.isKindOf) {
+		return nil
+	}
+
+	var formerManagers []metav1.ManagedFieldsEntry
+	move := func(current *metav1.PartialObjectMetadata) (changes, bool) {
+		formerManagers = current.ManagedFields // after a conflict, current is newer than obj
+		return p.crd.moveOwnerReferences(current)
+	}
+	giveBack := func(current *metav1.PartialObjectMetadata) (changes, bool) {
+		return giveBackFields(current, formerManagers)
+	}
+
+	moved, err := p.patch(ctx, resource, obj, move)
+	if err != nil {
+		return err
+	}
+	if moved != nil {
+		p.moved++
+		_, err = p.patch(ctx, resource, moved, giveBack)
+		return err
+	}
+
+	// An interrupted run, or a release before 0.20.0, may have sent only the first patch. The former
+	// manager is then unknown. It gets the reference back when it applies that again.
+	repaired, err := p.patch(ctx, resource, obj, giveBack)
+	if repaired != nil {
+		p.repaired++
+	}
+	return err
+}
+
+// isKindOf reports whether owner is an object of the CRD, in any version.
+func (d *definition) isKindOf(owner metav1.OwnerReference) bool {
+	return owner.Kind == d.Spec.Names.Kind && strings.HasPrefix(owner.APIVersion, d.Spec.Group+"/")
 }
 
 // moveOwnerReferences returns the changes that update the owner references of obj to the storage
@@ -62,8 +115,8 @@ func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (cha
 	return changes{ResourceVersion: obj.ResourceVersion, OwnerReferences: owners}, moved
 }
 
-// discover returns one version of each resource that can be listed and patched, and an error
-// message for each group version whose discovery failed.
+// discover returns each resource that can be listed and patched, in the version to patch it in. It
+// also returns an error message for each group version or resource that it has to leave out.
 //
 // It avoids client-go's discovery client, which would link the types of all API groups into the
 // binary.
@@ -74,7 +127,10 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 	}
 
 	versions := []schema.GroupVersion{{Version: "v1"}}
+	needsCRD := map[string]bool{} // by group
 	for _, group := range groups.Groups {
+		mayBeCustom := strings.Contains(group.Name, ".")
+		needsCRD[group.Name] = mayBeCustom && len(group.Versions) > 1
 		for _, version := range group.Versions { // the preferred one is first
 			versions = append(versions, schema.GroupVersion{Group: group.Name, Version: version.Version})
 		}
@@ -94,19 +150,49 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 
 		for _, r := range list.APIResources {
 			resource := version.WithResource(r.Name)
-			if slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "patch") && !seen[resource.GroupResource()] {
-				seen[resource.GroupResource()] = true
-				resources = append(resources, resource)
+			canRewrite := slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "patch")
+			if !canRewrite || seen[resource.GroupResource()] {
+				continue
 			}
+			seen[resource.GroupResource()] = true
+
+			if needsCRD[resource.Group] {
+				resource, err = inStorageVersion(ctx, m, resource)
+				if err != nil {
+					failures = append(failures, err.Error())
+					continue
+				}
+			}
+			resources = append(resources, resource)
 		}
 	}
 	return resources, failures, nil
 }
 
+// inStorageVersion returns a custom resource in its storage version, because a patch through
+// another version drops the fields which that version lacks. It returns resource as it is if that
+// has no CRD, or if the storage version is not served.
+func inStorageVersion(ctx context.Context, m *migration, resource schema.GroupVersionResource) (schema.GroupVersionResource, error) {
+	crd, err := get[definition](ctx, m, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"+resource.GroupResource().String())
+	if apierrors.IsNotFound(err) {
+		return resource, nil
+	}
+	if err != nil {
+		return resource, err
+	}
+
+	if slices.Contains(crd.servedVersions(), crd.storageVersion()) {
+		resource.Version = crd.storageVersion()
+	}
+	return resource, nil
+}
+
 // get requests a path from the API server and decodes the JSON response.
 func get[T any](ctx context.Context, m *migration, url string) (result T, err error) {
-	body, err := m.raw.Get().AbsPath(url).SetHeader("Accept", "application/json").DoRaw(ctx)
+	response := m.raw.Get().AbsPath(url).SetHeader("Accept", "application/json").Do(ctx)
+	err = response.Error() // unlike the error of Raw, this has the server's message
 	if err == nil {
+		body, _ := response.Raw()
 		err = json.Unmarshal(body, &result)
 	}
 	if err != nil {

@@ -32,8 +32,9 @@ const (
 )
 
 var (
-	patchOptions = metav1.PatchOptions{FieldManager: fieldManager}
-	errGaveUp    = errors.New("too many failures")
+	patchOptions  = metav1.PatchOptions{FieldManager: fieldManager}
+	errGaveUp     = errors.New("too many failures")
+	errNotWritten = errors.New("these objects could not be written")
 )
 
 // changes is the metadata section of a merge patch.
@@ -43,14 +44,12 @@ type changes struct {
 	OwnerReferences []metav1.OwnerReference     `json:"ownerReferences,omitempty"`
 }
 
+// An editFunc returns the changes for an object, and whether the object must be patched.
+type editFunc func(*metav1.PartialObjectMetadata) (changes, bool)
+
 // A pass patches a series of objects, and collects the failures.
 type pass struct {
 	*migration
-
-	// edit returns the changes for an object, and whether the object must be patched.
-	edit func(*metav1.PartialObjectMetadata) (changes, bool)
-
-	written  int      // the number of successful patches
 	failures []string // a message for each object that could not be patched
 }
 
@@ -58,16 +57,23 @@ type pass struct {
 // version, and updates its managed fields to that version. If Kubernetes' migrator has already
 // stored the objects, it patches only those whose managed fields name an old version.
 func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) error {
-	p := &pass{migration: m, edit: func(obj *metav1.PartialObjectMetadata) (changes, bool) {
+	edit := func(obj *metav1.PartialObjectMetadata) (changes, bool) {
 		if !slices.ContainsFunc(obj.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return m.crd.namesOld(e.APIVersion) }) {
 			// An empty patch overwrites nothing, so it needs no resourceVersion.
 			return changes{}, !alreadyStored
 		}
 		return changes{ResourceVersion: obj.ResourceVersion, ManagedFields: m.crd.moveManagedFields(obj.ManagedFields)}, true
-	}}
+	}
 
+	p, written := &pass{migration: m}, 0
 	resource := m.crd.resource(m.crd.storageVersion())
-	patch := func(obj *metav1.PartialObjectMetadata) error { return p.patch(ctx, resource, obj) }
+	patch := func(obj *metav1.PartialObjectMetadata) error {
+		patched, err := p.patch(ctx, resource, obj, edit)
+		if patched != nil {
+			written++
+		}
+		return err
+	}
 	err := m.eachObject(ctx, resource, patch)
 
 	// A single object that cannot be converted fails the whole list, and the error does not name
@@ -83,9 +89,9 @@ func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) erro
 	}
 
 	if alreadyStored {
-		m.say("Objects whose managed fields referred to an old version: %d.", p.written)
+		m.say("Objects whose managed fields referred to an old version: %d.", written)
 	} else {
-		m.say("Objects rewritten: %d.", p.written)
+		m.say("Objects rewritten: %d.", written)
 	}
 	return nil
 }
@@ -99,16 +105,8 @@ func (d *definition) moveManagedFields(entries []metav1.ManagedFieldsEntry) (res
 		}
 
 		// A manager has an entry for each version in which it has updated the object, so two
-		// entries can now collide. Merge their fields, because the server would keep only one.
-		i := slices.IndexFunc(result, func(other metav1.ManagedFieldsEntry) bool {
-			return other.Manager == e.Manager && other.Operation == e.Operation &&
-				other.Subresource == e.Subresource && other.APIVersion == e.APIVersion
-		})
-		if i < 0 {
-			result = append(result, e)
-		} else if union, err := fieldSet(result[i]).Union(fieldSet(e)).ToJSON(); err == nil {
-			result[i].FieldsV1 = metav1.NewFieldsV1(string(union))
-		}
+		// entries can now collide.
+		result = addEntry(result, e)
 	}
 	return result
 }
@@ -156,16 +154,20 @@ func (m *migration) eachObject(
 	}
 }
 
-// patch applies p.edit to one object, retrying on conflicts and ignoring an object that has been
-// deleted. Failures are collected in p.failures. patch returns an error only if the whole pass must
-// stop, because ctx has ended or too many objects have failed.
-func (p *pass) patch(ctx context.Context, resource schema.GroupVersionResource, obj *metav1.PartialObjectMetadata) error {
+// patch applies edit to one object, retrying on conflicts and ignoring an object that has been
+// deleted. It returns the patched object, or nil if it has written nothing.
+//
+// Failures are collected in p.failures. patch returns an error only if the whole pass must stop,
+// because ctx has ended or too many objects have failed.
+func (p *pass) patch(
+	ctx context.Context, resource schema.GroupVersionResource, obj *metav1.PartialObjectMetadata, edit editFunc,
+) (patched *metav1.PartialObjectMetadata, err error) {
 	client, namespace, name := p.metadata.Resource(resource).Namespace(obj.Namespace), obj.Namespace, obj.Name
 	backoff := retry.DefaultRetry
 	backoff.Steps = 20 // an operator may write the status several times in a row
 
-	err := retry.RetryOnConflict(backoff, func() error {
-		edits, needed := p.edit(obj)
+	err = retry.RetryOnConflict(backoff, func() error {
+		edits, needed := edit(obj)
 		if !needed {
 			return nil
 		}
@@ -174,9 +176,9 @@ func (p *pass) patch(ctx context.Context, resource schema.GroupVersionResource, 
 			return err
 		}
 
-		_, patchErr := client.Patch(ctx, name, types.MergePatchType, patch, patchOptions)
+		result, patchErr := client.Patch(ctx, name, types.MergePatchType, patch, patchOptions)
 		if patchErr == nil {
-			p.written++
+			patched = result
 		}
 		if !apierrors.IsConflict(patchErr) && !apierrors.IsNotFound(patchErr) {
 			return patchErr
@@ -191,14 +193,14 @@ func (p *pass) patch(ctx context.Context, resource schema.GroupVersionResource, 
 		return cmp.Or(err, patchErr)
 	})
 	if err == nil || ctx.Err() != nil {
-		return context.Cause(ctx) // nil unless ctx has ended
+		return patched, context.Cause(ctx) // nil unless ctx has ended
 	}
 
 	p.failures = append(p.failures, fmt.Sprintf("%s %s: %v", resource.GroupResource(), path.Join(namespace, name), err))
 	if len(p.failures) >= mostFailures {
-		return errGaveUp
+		return nil, errGaveUp
 	}
-	return nil
+	return nil, nil
 }
 
 // outcome returns the result of a pass that ended with err. If any objects have failed, it returns
@@ -212,7 +214,6 @@ func (p *pass) outcome(err error) error {
 	if errors.Is(err, errGaveUp) {
 		lines = append(lines, "and possibly more")
 	}
-	return fmt.Errorf(
-		"these objects could not be written:\n  %s\nKeep the old versions for now. Fix the cause, and run the command again",
-		strings.Join(lines, "\n  "))
+	return fmt.Errorf("%w:\n  %s\nKeep the old versions for now. Fix the cause, and run the command again",
+		errNotWritten, strings.Join(lines, "\n  "))
 }

@@ -87,16 +87,27 @@ func Migrate(ctx context.Context, out io.Writer, config *rest.Config, o Options)
 		return Result{}, err
 	}
 	if err := m.run(ctx); err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
-		}
-		return Result{}, err
+		return Result{}, withCause(ctx, err)
 	}
 
 	return Result{
 		Kind: m.crd.Spec.Names.Kind,
 		Old:  slices.DeleteFunc(m.crd.versions(), func(v string) bool { return !m.crd.isOld(v) }),
 	}, nil
+}
+
+// withCause returns the error to report for a failed run. If ctx has ended, its cause says more than
+// the error of the aborted request. But a list of failed objects stays, because more time would not
+// help those.
+func withCause(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() == nil:
+		return err
+	case errors.Is(err, errNotWritten):
+		return fmt.Errorf("%w\nBefore that, %w", context.Cause(ctx), err)
+	default:
+		return context.Cause(ctx)
+	}
 }
 
 // connect creates the migration's clients, which share one HTTP client.
