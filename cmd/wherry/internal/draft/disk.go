@@ -23,6 +23,7 @@ import (
 //
 // If either step fails, Commit restores both the changed and the generated files, and the error
 // says whether that worked. Other files are left alone, because the user may be editing them.
+// If somebody has saved one of the changed files meanwhile, the error names a copy of that text.
 func (d *Draft) Commit(generated []string, finish func() error) error {
 	before, err := d.snapshot(generated)
 	if err != nil {
@@ -36,12 +37,7 @@ func (d *Draft) Commit(generated []string, finish func() error) error {
 	if err == nil {
 		return nil
 	}
-
-	restoreErr := before.restore()
-	if restoreErr != nil {
-		return fmt.Errorf("%w\nand not all files could be restored: %w", err, restoreErr)
-	}
-	return fmt.Errorf("nothing was changed: %w", err)
+	return d.rollBack(before, err)
 }
 
 // Flush writes the changes to disk. Unlike Commit, it restores nothing after a failure.
@@ -161,6 +157,12 @@ func saveFile(name string) (savedFile, error) {
 	text, err := os.ReadFile(name)
 	link, _ := os.Readlink(name) // empty for a regular file
 	return savedFile{text, info.Mode(), link}, err
+}
+
+// forget makes restore leave the file with this path on disk alone.
+func (s *snapshot) forget(name string) {
+	delete(s.files, name)
+	s.missing = slices.DeleteFunc(s.missing, func(other string) bool { return other == name })
 }
 
 // restore removes the files and directories that the commit has created, and writes the saved files

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -167,4 +168,71 @@ func TestAFileWithASimilarNameIsKept(t *testing.T) {
 
 	wantFile(t, d.onDisk("Makefile"), "drafted")
 	wantFile(t, d.onDisk("Makefile.wherry"), "the user's")
+}
+
+// A rollback keeps a copy of what the user has saved since the draft was written. A later rollback
+// does not overwrite that copy.
+func TestARollbackKeepsACopyOfLaterChanges(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "old"), "before")
+	writeFile(t, filepath.Join(dir, "removed"), "before")
+	writeFile(t, filepath.Join(dir, "untouched"), "before\r\n")
+	finishErr := errors.New("failure")
+	wantCopies := map[string]string{}
+
+	for _, savedFile := range []string{"old", "api/new", "removed"} {
+		d := New(dir)
+		for _, name := range []string{"old", "api/new", "untouched", "generated"} {
+			d.Write(name, []byte("drafted\n"))
+		}
+		d.Remove("removed")
+
+		err := d.Commit([]string{"gen*"}, func() error {
+			writeFile(t, d.onDisk(savedFile), "the user's\n")
+			writeFile(t, d.onDisk("generated"), "the generator's\n")
+			return finishErr
+		})
+
+		if !errors.Is(err, finishErr) {
+			t.Fatalf("%s: Commit() = %v, want %v", savedFile, err, finishErr)
+		}
+		archive := regexp.MustCompile(`bin/\S+\.txt`).FindString(err.Error())
+		if archive == "" || !strings.HasSuffix(err.Error(), "\n  "+savedFile) {
+			t.Fatalf("%s: Commit() = %v, want it to name the file and its copy", savedFile, err)
+		}
+		wantCopies[archive] += "-- " + savedFile + " --\nthe user's\n"
+		wantFile(t, d.onDisk("old"), "before")
+		wantFile(t, d.onDisk("removed"), "before")
+		if New(dir).Has("api") {
+			t.Errorf("%s: the new directory still exists, want it removed", savedFile)
+		}
+	}
+
+	for archive, want := range wantCopies {
+		wantFile(t, filepath.Join(dir, archive), want)
+	}
+}
+
+// If no copy can be written, a rollback leaves the user's text where it is, and says so.
+func TestALaterChangeStaysIfItCannotBeCopied(t *testing.T) {
+	d := New(t.TempDir())
+	writeFile(t, d.onDisk("bin"), "not a directory")
+	writeFile(t, d.onDisk("old"), "before")
+	writeFile(t, d.onDisk("untouched"), "before")
+	for _, name := range []string{"old", "new", "untouched"} {
+		d.Write(name, []byte("drafted"))
+	}
+
+	err := d.Commit(nil, func() error {
+		writeFile(t, d.onDisk("old"), "the user's")
+		writeFile(t, d.onDisk("new"), "the user's")
+		return errors.New("failure")
+	})
+
+	if want := "not all files could be restored: new, old changed"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Commit() = %v, want an error containing %q", err, want)
+	}
+	wantFile(t, d.onDisk("old"), "the user's")
+	wantFile(t, d.onDisk("new"), "the user's")
+	wantFile(t, d.onDisk("untouched"), "before")
 }

@@ -1,0 +1,93 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package draft
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/tools/txtar"
+)
+
+// archiveFolder receives the text that a rollback would destroy. A project's git ignores it.
+const archiveFolder = "bin"
+
+// rollBack restores the files after a commit has failed with cause. It returns cause together with
+// what has become of the files.
+func (d *Draft) rollBack(before *snapshot, cause error) error {
+	changed := d.changedByOthers(before.generated)
+	if len(changed) == 0 {
+		return rollbackError("nothing was changed", cause, before.restore())
+	}
+
+	var names []string
+	for _, file := range changed {
+		names = append(names, file.Name)
+	}
+
+	archive, err := d.writeArchive(changed)
+	if err != nil {
+		// These files hold the only copy of their text, so they must stay as they are.
+		for _, name := range names {
+			before.forget(d.onDisk(name))
+		}
+		err = fmt.Errorf("%s changed while this command ran, and no copy could be saved: %w", strings.Join(names, ", "), err)
+	} else {
+		cause = fmt.Errorf("%w\nThese files changed while this command ran. Their changed text is now in %s:\n  %s",
+			cause, archive, strings.Join(names, "\n  "))
+	}
+	return rollbackError("the files were restored", cause, errors.Join(err, before.restore()))
+}
+
+// rollbackError puts summary before cause, unless the rollback has failed too.
+func rollbackError(summary string, cause, restoreErr error) error {
+	if restoreErr != nil {
+		return fmt.Errorf("%w\nand not all files could be restored: %w", cause, restoreErr)
+	}
+	return fmt.Errorf("%s: %w", summary, cause)
+}
+
+// changedByOthers returns those written or removed files whose text on disk is neither the original
+// nor the draft's. It leaves out the files that match the patterns in generated.
+func (d *Draft) changedByOthers(generated []string) (files []txtar.File) {
+	generatedNames := Matching(d.Dir, generated)
+	for _, name := range slices.Concat(d.Written(), d.Removed()) {
+		text, err := os.ReadFile(d.onDisk(name))
+		if err != nil || slices.Contains(generatedNames, name) {
+			continue
+		}
+
+		isOriginal := bytes.Equal(text, d.seen[name])
+		isDrafted := bytes.Equal(plain(text), d.written[name])
+		if !isOriginal && !isDrafted {
+			files = append(files, txtar.File{Name: name, Data: text})
+		}
+	}
+	return files
+}
+
+// writeArchive writes files into a new text file in archiveFolder, and returns its name.
+func (d *Draft) writeArchive(files []txtar.File) (string, error) {
+	err := os.MkdirAll(d.onDisk(archiveFolder), 0o755)
+	if err != nil {
+		return "", err
+	}
+	archive, err := os.CreateTemp(d.onDisk(archiveFolder), "changed-*.txt")
+	if err != nil {
+		return "", err
+	}
+
+	_, err = archive.Write(txtar.Format(&txtar.Archive{Files: files}))
+	err = errors.Join(err, archive.Close())
+	if err != nil {
+		return "", errors.Join(err, os.Remove(archive.Name()))
+	}
+	return path.Join(archiveFolder, filepath.Base(archive.Name())), nil
+}
