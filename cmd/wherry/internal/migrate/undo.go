@@ -57,7 +57,8 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 
 	// The backups can simply be restored if go.mod and go.sum have not been edited since the
 	// migration.
-	useBackups := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+backupSuffix)) && code.ImportsWherry == ""
+	hasBackups := exists(p.path("go.mod"+backupSuffix)) && exists(p.path("go.sum"+backupSuffix))
+	useBackups := r.Fingerprint == j.fingerprint() && hasBackups && code.ImportsWherry == ""
 	if err := p.atomically(func() error { return u.run(ctx, r, useBackups) }); err != nil {
 		return err
 	}

@@ -165,3 +165,17 @@ func TestUndoKeepsWherryThatIsImported(t *testing.T) {
 	wantContains(t, output, "own.go:1: this file imports Wherry")
 	wantNotContains(t, readGoMod(t, dir), "compat")
 }
+
+// A missing backup of go.sum does not mean that the module had no go.sum.
+func TestUndoWithoutBackupOfSums(t *testing.T) {
+	setUpProxy(t)
+	dir := newOperator(t, t.TempDir())
+	mustMigrate(t, newCheckout(t, t.TempDir()), dir)
+	must(t, os.Remove(filepath.Join(dir, "go.sum.orig")))
+
+	output := mustUndo(t, dir) // also checks that the module compiles
+
+	wantContains(t, readFiles(t, dir)["go.sum"], origin.ControllerRuntime+" v0.24.1 ")
+	wantNotContains(t, readGoMod(t, dir), "wherry")
+	wantNotContains(t, output, "as they were")
+}
