@@ -49,18 +49,27 @@ func findVendor(p *project) *vendorFolder {
 // go.mod. A directory that may contain manual edits is left alone, and the user gets a to-do item
 // instead.
 func withVendor(ctx context.Context, p *project, change func() error) error {
-	// Edits can be detected only before change, while the directory still matches go.mod.
 	v := findVendor(p)
-	isGenerated := v != nil && v.isGenerated(ctx)
-	if err := change(); err != nil || v == nil || v.matchesGoMod(ctx) {
+	if v == nil {
+		return change()
+	}
+
+	// Edits can be detected only before change, while the directory still matches go.mod.
+	isGenerated, compareErr := v.equalsFresh(ctx)
+	if err := change(); err != nil || v.matchesGoMod(ctx) {
 		return err
 	}
 
-	if isGenerated {
+	switch {
+	case compareErr != nil:
+		p.todo = append(p.todo, fmt.Sprintf("%s: this directory could not be checked for edits, and was left alone. "+
+			"Builds that use it will fail: save any edits, then run `go %s vendor`. The check failed with: %v", v.path, v.command, compareErr))
+	case isGenerated:
 		return v.replace(ctx, false)
+	default:
+		p.todo = append(p.todo, fmt.Sprintf("%s: this directory differs from what `go %s vendor` writes, and was left alone. "+
+			"Builds that use it will fail: save your edits, then run that command", v.path, v.command))
 	}
-	p.todo = append(p.todo, fmt.Sprintf("%s: this directory differs from what `go %s vendor` writes, and was left alone. "+
-		"Builds that use it will fail: save your edits, then run that command", v.path, v.command))
 	return nil
 }
 
@@ -82,23 +91,35 @@ func withFreshVendor(ctx context.Context, p *project, target origin.Origin, chan
 	return v.replace(ctx, !isGenerated)
 }
 
-// isGenerated reports whether the directory is identical to a freshly generated one, and so has no
-// manual edits. It returns false if that cannot be determined.
+// isGenerated reports whether the directory is known to have no manual edits. If that cannot be
+// determined, it prints the reason.
 func (v *vendorFolder) isGenerated(ctx context.Context) bool {
+	isEqual, err := v.equalsFresh(ctx)
+	if err != nil {
+		v.owner.say("It could not be checked for edits: %v", err)
+	}
+	return isEqual
+}
+
+// equalsFresh reports whether the directory is identical to a freshly generated one.
+func (v *vendorFolder) equalsFresh(ctx context.Context) (bool, error) {
 	v.owner.say("Checking %s for edits.", v.path)
 	newDir, err := os.MkdirTemp("", "wherry-vendor-")
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer func() { _ = os.RemoveAll(newDir) }() // a leftover temporary directory is harmless
 
-	if v.owner.goInWorkspace(ctx, v.command, "vendor", "-o", newDir) != nil {
-		return false
+	if err := v.owner.goInWorkspace(ctx, v.command, "vendor", "-o", newDir); err != nil {
+		return false, err
 	}
 
 	got, gotErr := dirhash.HashDir(v.path, "", dirhash.Hash1)
 	want, wantErr := dirhash.HashDir(newDir, "", dirhash.Hash1)
-	return gotErr == nil && wantErr == nil && got == want
+	if err := errors.Join(gotErr, wantErr); err != nil {
+		return false, err
+	}
+	return got == want, nil
 }
 
 // matchesGoMod reports whether the go command accepts the directory as consistent with go.mod.
