@@ -42,10 +42,10 @@ func editsSince(version string) []string {
 // version of controller-runtime, or with the Kubernetes modules which that version requires.
 var silentChanges = []struct{ version, advice string }{
 	{"v0.21", "GetConfig no longer limits the rate of requests. To keep the old limit, set QPS to 20 and Burst to 30 in its result"},
-	{"v0.21", "The metric workqueue_depth has one series for each priority. Sum them in your alerts and dashboards"},
 	{"v0.22", "JSON no longer has `creationTimestamp: null`. Golden files change, and so does a hash of a pod template's JSON. " +
 		"If you put such a hash into the template, the pods restart once"},
 	{"v0.22", "The fake client returns typed objects without TypeMeta. It returns managedFields only with WithReturnManagedFields"},
+	{"v0.23", "The metric workqueue_depth has one series for each priority. Sum them in your alerts and dashboards"},
 }
 
 // printSilentChanges lists the silentChanges after the given version of controller-runtime. They

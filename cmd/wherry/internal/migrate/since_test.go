@@ -13,7 +13,7 @@ import (
 // the command is repeated. TestOlderControllerRuntime in test/release covers the edits.
 func TestChangesThatStillCompile(t *testing.T) {
 	proxy := setUpProxy(t)
-	for _, version := range []string{"v0.20.4", "v0.21.0"} {
+	for _, version := range []string{"v0.20.4", "v0.21.0", "v0.23.0"} {
 		addToProxy(t, proxy, origin.ControllerRuntime+"@"+version, files{
 			"go.mod": "module " + origin.ControllerRuntime + "\ngo 1.24.0\n",
 			"x.go":   "package x",
@@ -23,8 +23,9 @@ func TestChangesThatStillCompile(t *testing.T) {
 
 	tests := map[string]struct{ want, unwanted []string }{
 		"v0.20.4": {want: []string{"QPS", "workqueue_depth", "creationTimestamp", "TypeMeta"}},
-		"v0.21.0": {want: []string{"creationTimestamp", "TypeMeta"}, unwanted: []string{"QPS", "workqueue_depth"}},
-		"v0.22.4": {unwanted: []string{"Check these changes"}},
+		"v0.21.0": {want: []string{"workqueue_depth", "creationTimestamp", "TypeMeta"}, unwanted: []string{"QPS"}},
+		"v0.22.4": {want: []string{"workqueue_depth"}, unwanted: []string{"QPS", "creationTimestamp", "TypeMeta"}},
+		"v0.23.0": {unwanted: []string{"Check these changes"}},
 	}
 	for version, tc := range tests {
 		t.Run(version, func(t *testing.T) {
