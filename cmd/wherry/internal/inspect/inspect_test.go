@@ -217,3 +217,32 @@ func TestWrappedLockIsNotListed(t *testing.T) {
 		}
 	}
 }
+
+// An edit in a file that the compiler skips is a finding, which is shown even if the project builds.
+func TestEditsInSkippedFiles(t *testing.T) {
+	const code = `package x
+import ctrl "sigs.k8s.io/controller-runtime"
+var _ = ctrl.NewWebhookManagedBy(mgr)`
+	tests := map[string]struct {
+		file, header string
+		wantFinding  bool
+	}{
+		"no tag":         {file: "x.go"},
+		"tag":            {file: "e2e/x_test.go", header: "//go:build e2e\n\n", wantFinding: true},
+		"satisfied tag":  {file: "x.go", header: "//go:build !e2e\n\n"},
+		"other system":   {file: "x_plan9.go", wantFinding: true},
+		"never compiled": {file: "_x.go"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			result := inspectFiles(t, files{tc.file: tc.header + code}, forRelease)
+
+			with, without := result.Edits, result.Findings
+			if tc.wantFinding {
+				with, without = without, with
+			}
+			wantContains(t, strings.Join(with, "\n"), "remove .For(")
+			wantNotContains(t, strings.Join(without, "\n"), "remove .For(")
+		})
+	}
+}

@@ -4,11 +4,14 @@
 package inspect
 
 import (
+	"bytes"
 	"fmt"
 	"go/ast"
+	"go/build"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io"
 	"path"
 	"strings"
 
@@ -43,6 +46,9 @@ type sourceFile struct {
 	// untypedWebhooks is set if the most recent webhook builder in the file was created in the
 	// style of controller-runtime v0.22, without an object as the second argument.
 	untypedWebhooks bool
+
+	// isExcluded is set if a build constraint keeps the file out of an ordinary build.
+	isExcluded bool
 }
 
 // checkGoFile inspects one Go file. It skips a file with syntax errors, which the compiler reports.
@@ -54,6 +60,7 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 	}
 
 	f.addTypes(path.Dir(name), file)
+	f.isExcluded = isExcluded(path.Base(name), text)
 
 	for _, spec := range file.Imports {
 		in.usesEnvtest = in.usesEnvtest || strings.Trim(spec.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
@@ -101,14 +108,31 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 	})
 }
 
+// isExcluded reports whether a Go file is compiled only with a build tag, or for another platform.
+func isExcluded(baseName string, text []byte) bool {
+	if strings.HasPrefix(baseName, "_") || strings.HasPrefix(baseName, ".") {
+		return false // no build has this file
+	}
+
+	ordinary := build.Default
+	ordinary.OpenFile = func(string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(text)), nil }
+	matches, err := ordinary.MatchFile(".", baseName)
+	return err == nil && !matches // the compiler reports an invalid constraint
+}
+
 // place returns the position of node as "file:line".
 func (f *sourceFile) place(node ast.Node) string {
 	position := f.fset.Position(node.Pos())
 	return fmt.Sprintf("%s:%d", position.Filename, position.Line)
 }
 
-// addEdit records advice for code that will not compile.
+// addEdit records advice for code that will not compile. In an excluded file, it is a finding,
+// because the project seems to build without the edit.
 func (f *sourceFile) addEdit(node ast.Node, advice string) {
+	if f.isExcluded {
+		f.addFinding(node, advice)
+		return
+	}
 	f.Edits = append(f.Edits, f.place(node)+": "+advice)
 }
 
