@@ -73,7 +73,8 @@ func (m *Merge) chooseBase(record scaffold.Record, scratch string) (err error) {
 	m.base = record.Base
 	if m.reviewLastMerge(record) {
 		m.base = record.Previous
-		m.advice = append(m.advice, "None of the changes from the last merge were found in the project, so they are being merged again.")
+		m.advice = append(m.advice, "None of the changes from the last merge were found in the project, so they are being merged again.\n"+
+			"If you declined them on purpose, restore the files, and leave out --scaffold until the next release.")
 	}
 
 	m.fresh, err = freshLike(m.base, scratch)
