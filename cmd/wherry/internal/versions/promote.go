@@ -52,11 +52,15 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	}
 
 	m := promotion{p, withSample(p, from), withSample(p, to), to.HasDefaultingWebhook() || to.HasValidationWebhook()}
-	err = inOrder(m.moveMarkers, m.swapTests, m.switchCode, m.updateReadme)
+	err = inOrder(m.moveMarkers, m.swapTests, m.updateReadme)
 	if err != nil {
 		return result, err
 	}
 
+	codeAdvice, err := m.switchCode()
+	if err != nil {
+		return result, err
+	}
 	pathAdvice, err := m.switchWebhookMarkers()
 	if err != nil {
 		return result, err
@@ -76,7 +80,7 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 
 	summary := fmt.Sprintf("%s will be stored as %s after the next deployment, and %s is deprecated.", v.Kind, v.Version, from.Version)
 	result = change.Result{
-		Advice:     []string{pathAdvice, webhookAdvice, schemeAdvice, sampleAdvice, summary},
+		Advice:     []string{codeAdvice, pathAdvice, webhookAdvice, schemeAdvice, sampleAdvice, summary},
 		Next:       "run make test, deploy the operator, and then run: " + migrateCommand,
 		LeftToUser: "This code does not compile with " + v.Version + ". Fix it first:",
 	}
@@ -192,31 +196,49 @@ func findFile(files []*gosource.File, name string) *gosource.File {
 }
 
 // switchCode switches the project's Go files to the new version, except for those that staysAsItIs
-// excludes.
-func (m promotion) switchCode() error {
+// excludes. The advice lists the files that used both versions, such as a test of the conversion.
+// They may still compile and pass, but no longer do what they were written for.
+func (m promotion) switchCode() (advice string, err error) {
 	names, err := m.movableNames()
 	if err != nil {
-		return err
+		return "", err
 	}
 	files, err := m.p.GoFiles()
 	if err != nil {
-		return err
+		return "", err
 	}
 
+	var lostOldVersion []string
 	for _, file := range files {
 		if m.staysAsItIs(file.Name) {
 			continue
 		}
+
+		usedBoth := usesVersion(file, m.from, names.unshared) && usesVersion(file, m.to, names.unshared)
 		err := inOrder(
 			func() error { return m.switchPackage(file, names) },
 			func() error { return m.switchSample(file) },
 		)
 		if err != nil {
-			return err
+			return "", err
 		}
 		m.p.Files.Write(file.Name, file.Bytes())
+
+		if usedBoth {
+			lostOldVersion = append(lostOldVersion, file.Name)
+		}
 	}
-	return nil
+
+	title := "These files used both versions, and now use only " + m.to.Version + ". Restore the lines that should keep the old one:"
+	return change.Listing(title, lostOldVersion), nil
+}
+
+// usesVersion reports whether file uses one version of a kind: through one of kindNames in its API
+// package, through that package's GroupVersion, or through its sample.
+func usesVersion(file *gosource.File, v project.Values, kindNames []string) bool {
+	isKind := func(ref gosource.Reference) bool { return slices.Contains(kindNames, ref.Name) || isVersionOf(ref, v) }
+	isSample := func(text gosource.Text) bool { return path.Base(text.Value) == v.Sample }
+	return slices.ContainsFunc(file.References(v.APIPackage()), isKind) || slices.ContainsFunc(file.Texts(), isSample)
 }
 
 // isOfKind reports whether a file is named after the kind, as backup_controller.go is.
