@@ -17,13 +17,26 @@ import (
 // KustomizationNames are the file names that kustomize accepts for a kustomization.
 var KustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
 
-// AllFiles returns the files of the project. It skips nested modules, directories whose names begin
-// with a dot or an underscore, and those that hold build output or dependencies.
+// AllFiles returns the files of the project. It skips nested modules outside api, directories whose
+// names begin with a dot or an underscore, and those that hold build output or dependencies.
 func (p *Project) AllFiles() ([]string, error) {
 	return p.Files.Walk(".", func(folder string) bool {
-		isToolOutput := slices.Contains([]string{"bin", "dist", "vendor"}, folder) || path.Base(folder) == "node_modules"
-		return isToolOutput || ignoredByGo(folder) || p.Files.Has(folder+"/go.mod")
+		isOtherModule := p.Files.Has(folder+"/go.mod") && !strings.HasPrefix(folder+"/", "api/")
+		return p.isToolOutput(folder) || ignoredByGo(folder) || isOtherModule
 	})
+}
+
+// isToolOutput reports whether folder holds build output or dependencies.
+func (p *Project) isToolOutput(folder string) bool {
+	switch path.Base(folder) {
+	case "node_modules":
+		return true
+	case "bin", "vendor":
+		parent := path.Dir(folder)
+		return parent == "." || p.Files.Has(parent+"/go.mod")
+	default:
+		return folder == "dist"
+	}
 }
 
 // ignoredByGo reports whether the base name begins with a dot or an underscore.
