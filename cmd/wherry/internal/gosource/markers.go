@@ -119,6 +119,29 @@ func (f *File) Unmark(typeName, marker string) error {
 	return f.apply(edits...)
 }
 
+// IsPackageMarked reports whether the file has a kubebuilder marker that applies to its package:
+// one that is neither inside a declaration nor in the doc comment of a type.
+func (f *File) IsPackageMarked(marker string) bool {
+	return slices.ContainsFunc(f.comments(), func(comment *ast.Comment) bool {
+		return isMarker(comment, marker) && !f.belongsToDeclaration(comment)
+	})
+}
+
+func (f *File) belongsToDeclaration(comment *ast.Comment) bool {
+	return slices.ContainsFunc(f.syntax.Decls, func(declaration ast.Decl) bool {
+		start := declaration.Pos()
+		if block, ok := declaration.(*ast.GenDecl); ok && block.Tok == token.TYPE && block.Doc != nil {
+			start = block.Doc.Pos()
+		}
+		return start <= comment.Pos() && comment.Pos() < declaration.End()
+	})
+}
+
+// MarkPackage adds a marker above the package clause.
+func (f *File) MarkPackage(marker string) error {
+	return f.apply(f.inserting(f.syntax.Package, "// "+markerPrefix+marker+"\n"))
+}
+
 // ReplaceInComments replaces oldText with newText in all comments except kubebuilder markers.
 func (f *File) ReplaceInComments(oldText, newText string) error {
 	var edits []edit

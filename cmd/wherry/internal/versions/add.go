@@ -46,7 +46,7 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 	spoke.Version = a.Version
 	add := addition{p, withSample(p, stored), withSample(p, spoke)}
 	add.spoke.Hub = hub.Version
-	err = inOrder(add.copyTypes, add.addSampleAndTest, add.addConversion)
+	err = inOrder(add.addPackage, add.copyTypes, add.addSampleAndTest, add.addConversion)
 	if err != nil {
 		return result, err
 	}
@@ -61,6 +61,7 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 	}
 
 	result.Advice = append(result.Advice,
+		adviseOnPositions(p),
 		fmt.Sprintf("If you change the fields of %s, convert them in %s.", a.Version, add.spoke.ConversionFile()),
 		"Deploy this release on its own. A GitOps tool can get stuck if the same release also promotes the version.",
 		fmt.Sprintf("When %s is ready to become the storage version, run: wherry promote %s %[1]s", a.Version, hub.Kind)+p.Config.GroupFlag(hub))
@@ -91,11 +92,32 @@ type addition struct {
 	stored, spoke project.Values
 }
 
-func (a addition) copyTypes() error {
-	err := scaffold.AddPackage(a.p, a.spoke)
+// optionalMarker, on a package, makes each field optional that is not marked as required.
+const optionalMarker = "validation:Optional"
+
+// addPackage creates the API package of the new version, with the optionalMarker if the stored
+// version has it. A package that exists keeps its markers, which apply to its other kinds too.
+func (a addition) addPackage() error {
+	existingFiles, err := a.p.GoFolder(a.spoke.APIFolder())
 	if err != nil {
 		return err
 	}
+	err = scaffold.AddPackage(a.p, a.spoke)
+	if err != nil || len(existingFiles) > 0 {
+		return err
+	}
+
+	storedFiles, err := a.p.GoFolder(a.stored.APIFolder())
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(storedFiles, func(file *gosource.File) bool { return file.IsPackageMarked(optionalMarker) }) {
+		return nil
+	}
+	return a.p.EditGo(a.spoke.GroupFile(), func(file *gosource.File) error { return file.MarkPackage(optionalMarker) })
+}
+
+func (a addition) copyTypes() error {
 	typesFile, err := a.p.TypesFile(a.stored)
 	if err != nil {
 		return err

@@ -54,7 +54,8 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 	}
 
 	migrateCommand := "wherry migrate-storage " + old.Kind + p.Config.GroupFlag(old)
-	result.Advice = append(r.advice, "This operator cannot read objects that are stored as "+v.Version+".",
+	result.Advice = append(r.advice, adviseOnPositions(p),
+		"This operator cannot read objects that are stored as "+v.Version+".",
 		fmt.Sprintf("Before you deploy it to a cluster, deploy a release that stores %s there, and run %s.",
 			stored.Version, migrateCommand))
 	result.Next = "run make test, deploy the operator, and then migrate anything that clients have written as " +
@@ -198,7 +199,8 @@ func (r *retirement) removePackage() error {
 		return err
 	}
 	if rest := r.restOfPackage(files); len(rest) > 0 {
-		r.advice = append(r.advice, fmt.Sprintf("%s was kept, because it contains %s.", r.old.APIFolder(), strings.Join(rest, ", ")))
+		r.advice = append(r.advice, fmt.Sprintf("%s was kept, because it contains %s.", r.old.APIFolder(), strings.Join(rest, ", ")),
+			"Anything that is built from its GroupVersion, such as an owner reference, still names "+r.old.Version+".")
 		return nil
 	}
 
