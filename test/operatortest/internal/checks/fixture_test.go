@@ -40,7 +40,8 @@ type verdictCase struct {
 	wantWarnings []string // all of them, in order
 	wantNote     string   // one of the notes
 
-	wantRejected int
+	wantRejected    int
+	wantBeyondLimit int
 }
 
 // A check is checkRestart or checkSpecs.
@@ -92,6 +93,7 @@ func (tc verdictCase) run(t *testing.T, run check) *scriptedOperator {
 	}
 	expectMatch(t, "notes", strings.Join(report.Notes, "\n"), "(?m)"+tc.wantNote)
 	expect.Equal(t, "rejected variants", report.Rejected, tc.wantRejected)
+	expect.Equal(t, "variants beyond the limit", report.BeyondLimit, tc.wantBeyondLimit)
 	return o
 }
 

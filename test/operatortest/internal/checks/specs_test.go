@@ -87,9 +87,10 @@ func TestLimitOfVariants(t *testing.T) {
 	runCases(t, checkThree, []verdictCase{
 		{name: "the third panics", script: script{reconcile: when(hasInventedImage, panics)}, wantFailure: "^with spec.image="},
 		{
-			name:     "the fourth would panic",
-			script:   script{reconcile: when(isProtected, panics)},
-			wantNote: `tried 3 of 4 variants\. Beyond the limit of 3: with spec.protected=true\.$`,
+			name:            "the fourth would panic",
+			script:          script{reconcile: when(isProtected, panics)},
+			wantNote:        `tried 3 of 4 variants\. Beyond the limit of 3: with spec.protected=true\.$`,
+			wantBeyondLimit: 1,
 		},
 	})
 }
