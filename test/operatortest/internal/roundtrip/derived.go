@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
 // isDerived reports whether the conversion computes the Boolean at path from other fields, as a CEL
@@ -90,10 +92,10 @@ func (t trip) withRelatedFieldsOff(sent *unstructured.Unstructured, derived fiel
 // last one is nil if the field can be left out.
 func (f field) valuesForOff() []any {
 	var values []any
-	switch {
-	case len(f.schema.Enum) > 0:
+	switch allowed := enum.Values(&f.schema); {
+	case len(allowed) > 0:
 		// The schema does not say which value means off. It may be "Disabled" or "None".
-		for _, value := range f.schema.Enum {
+		for _, value := range allowed {
 			values = append(values, decode(value))
 		}
 	case f.schema.Type == "boolean":

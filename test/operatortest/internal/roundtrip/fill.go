@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
 // Fill sets every field of schema in the JSON object, and makes sure that the object has a label.
@@ -94,10 +96,10 @@ func (f *filler) object(fields map[string]any, schema *apiextensionsv1.JSONSchem
 func (f *filler) scalar(schema *apiextensionsv1.JSONSchemaProps) (value any) {
 	f.count = f.count%59 + 1
 
-	switch {
-	case len(schema.Enum) > 0:
+	switch allowed := enum.Values(schema); {
+	case len(allowed) > 0:
 		// This cannot fail, because Raw was read from JSON.
-		_ = json.Unmarshal(schema.Enum[len(schema.Enum)-1].Raw, &value)
+		_ = json.Unmarshal(allowed[len(allowed)-1].Raw, &value)
 		return value
 	case schema.Type == "boolean":
 		return true
