@@ -40,6 +40,7 @@ type siteSpec struct {
 
 type siteStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	Phase      string             `json:"phase,omitempty"`
 }
 
 func (s *site) DeepCopyObject() runtime.Object {

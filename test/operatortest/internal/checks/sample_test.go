@@ -126,3 +126,27 @@ func TestUnfinishedSample(t *testing.T) {
 		},
 	})
 }
+
+// A test may begin a check before the sample has its last phase. That causes a warning only if the
+// phase in which the sample comes to rest does not mean success.
+func TestSampleWithOnlyAPhase(t *testing.T) {
+	movesOn := func(first, last string) script {
+		return script{reconcile: func(o *scriptedOperator, s *site) error {
+			s.Status.Phase = last
+			if o.reconciles == 0 {
+				s.Status.Phase = first
+				o.requeueAfter(2 * pollInterval)
+			}
+			return o.cluster.Status().Update(o.t.Context(), s)
+		}}
+	}
+
+	runCases(t, awaitSampleOnly, []verdictCase{
+		{name: "it fails", script: movesOn("", "Failed"), wantWarnings: []string{"^is not ready, .*: Failed$"}},
+		{name: "it runs and fails", script: movesOn("Running", "Failed"), wantWarnings: []string{"^is not ready, .*: Failed$"}},
+		{name: "it stays pending", script: movesOn("", "Pending"), wantWarnings: []string{"^is not ready, .*: Pending$"}},
+		{name: "it succeeds", script: movesOn("", "Succeeded")},
+		{name: "it is pending and then runs", script: movesOn("Pending", "running")},
+		{name: "the test has waited for an unusual phase", script: movesOn("Brewed", "Brewed")},
+	})
+}

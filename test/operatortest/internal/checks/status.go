@@ -64,6 +64,17 @@ func (s status) showsProgress() bool {
 	return len(s.conditions) > 0 || s.phase != ""
 }
 
+// hasOnlySuccessfulPhase reports whether the status has no conditions, and a phase that commonly
+// means success. An unknown phase does not count, because it may mean waiting or failure.
+func (s status) hasOnlySuccessfulPhase() bool {
+	switch strings.ToLower(s.phase) {
+	case "active", "available", "bound", "complete", "completed", "healthy", "ready", "running", "succeeded":
+		return len(s.conditions) == 0
+	default:
+		return false
+	}
+}
+
 // isKnownUnready reports whether the status alone shows that the object is not ready.
 func (s status) isKnownUnready() bool {
 	return s.isOutdated() || (s.has("Ready") && !s.isTrue("Ready"))
