@@ -7,6 +7,9 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // CheckSpecs warns once if it must remove the finalizers of an object that was ready.
@@ -87,6 +90,37 @@ func TestImpossibleDeletion(t *testing.T) {
 		{
 			name:     "a shared object has a finalizer",
 			script:   script{reconcile: writesWithFinalizer("shared")},
+			wantNote: triedAll,
+		},
+	})
+}
+
+// A webhook can deny a write with NotFound. That is a denial like any other: the object is not gone.
+func TestDenialWithNotFound(t *testing.T) {
+	lacksSecret := func(matches siteFilter, deniedVerb string) webhook {
+		return func(_ *scriptedOperator, verb string, s *site) error {
+			if verb == deniedVerb && matches(s) {
+				return apierrors.NewNotFound(schema.GroupResource{Resource: "secrets"}, "backup")
+			}
+			return nil
+		}
+	}
+	const stopped = `^stopped CheckSpecs early: deleting the object: .*secrets "backup" not found$`
+
+	runCases(t, checkSpecs, []verdictCase{
+		{
+			name:         "each deletion",
+			script:       script{webhook: lacksSecret(always, "delete")},
+			wantWarnings: []string{stopped},
+		},
+		{
+			name:         "the removal of the finalizers",
+			script:       script{reconcile: withFinalizer(deploy, fails("stuck")), webhook: lacksSecret(isDeleted, "update")},
+			wantWarnings: []string{stopped, "^is not as before CheckSpecs", "its deletion did not finish"},
+		},
+		{
+			name:     "the deletion of a protected object",
+			script:   script{reconcile: doesNothing, webhook: lacksSecret(isProtected, "delete")},
 			wantNote: triedAll,
 		},
 	})
