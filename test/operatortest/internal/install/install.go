@@ -157,8 +157,16 @@ func (i *Installer) addNamespaces() {
 		}
 	}
 
+	var used []string
 	for _, object := range i.project.Objects {
-		if name := object.GetNamespace(); !known[name] {
+		used = append(used, object.GetNamespace())
+	}
+	if i.project.ReleaseNamespace != metav1.NamespaceDefault {
+		used = append(used, i.project.ReleaseNamespace) // no object needs to name it
+	}
+
+	for _, name := range used {
+		if !known[name] {
 			known[name] = true
 			namespace := &unstructured.Unstructured{}
 			namespace.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Namespace"))

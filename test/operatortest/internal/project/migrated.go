@@ -24,6 +24,9 @@ const (
 // readMigrated finds the manifests and the main package of a migrated project. Its error lists
 // everything that prevents a rehearsal.
 func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project, error) {
+	if rendered.err == nil && rendered.source != defaultOverlay {
+		rendered.helmNamespace = namespaceInRecipe(ctx, dir)
+	}
 	p, manifestErrs := readMigratedManifests(dir, rendered)
 
 	packages, err := ownPackages(ctx, dir)
@@ -84,7 +87,7 @@ func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
 	}
 
 	p.ReleaseNamespace = namespace
-	p.isChart = helmOutput.Match(rendered.text)
+	p.isChart = rendered.helmNamespace != "" || helmOutput.Match(rendered.text)
 	p.allowsUncalledHooks = true
 	p.HasOwnCA = slices.ContainsFunc(objects, hasServiceHooks) && !usesCertManager(objects)
 	return p, append(errs, p.findServices(), checkCommand(p.Pod.Container.Command))

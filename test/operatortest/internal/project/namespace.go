@@ -26,9 +26,12 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
 
 // releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
-// helm install, which takes it from a flag or from the user's kubeconfig. It shows only where the
-// chart must write it out, such as in the subjects of a binding.
+// helm install, which takes it from a flag or from the user's kubeconfig. Unless the recipe has
+// that flag, it shows only where the chart must write it out, such as in the subjects of a binding.
 func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering) string {
+	if rendered.helmNamespace != "" {
+		return rendered.helmNamespace
+	}
 	if rendered.source == defaultOverlay {
 		return metav1.NamespaceDefault // it is no chart, so a guess could only hide a mistake
 	}

@@ -77,3 +77,40 @@ func TestGuessedNamespaceWarnsUnlessForAChart(t *testing.T) {
 		expect.Equal(t, name+": warnings", len(p.Warnings()), tc.wantWarnings)
 	}
 }
+
+// The namespace that the recipe passes to Helm wins over a guess, which would be "own" here.
+func TestNamespaceFlagOfHelm(t *testing.T) {
+	const role = "# Source: a.yaml\n{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: a}}\n---\n"
+
+	for name, tc := range map[string]struct{ recipe, want string }{
+		"long flag":            {recipe: "bin/helm template a . --namespace release", want: "release"},
+		"equals sign":          {recipe: "bin/helm template a . --namespace='release'", want: "release"},
+		"short flag":           {recipe: "bin/helm template -n release a .|cat", want: "release"},
+		"attached value":       {recipe: "bin/helm template a . -nrelease", want: "release"},
+		"before the command":   {recipe: "bin/helm -n release template a .", want: "release"},
+		"default":              {recipe: "bin/helm template a . -n default", want: "default"},
+		"repeated flag":        {recipe: "bin/helm template a . -n first -n release", want: "release"},
+		"variables of make":    {recipe: `"$(CURDIR)/bin/helm" template a . -n $(NAMESPACE)`, want: "release"},
+		"two lines":            {recipe: "bin/helm template a . \\\n\t-n release", want: "release"},
+		"after another step":   {recipe: "bin/helm lint -n other >/dev/null && bin/helm template a . -n release", want: "release"},
+		"no flag":              {recipe: "bin/helm template a . --no-hooks", want: "own"},
+		"variable of a shell":  {recipe: "bin/helm template a . -n first -n $$NAMESPACE", want: "own"},
+		"flag of a filter":     {recipe: "bin/helm template a . | sed -n p", want: "own"},
+		"flag in a value":      {recipe: "bin/helm template a . --set 'args=a -n other b'", want: "own"},
+		"command substitution": {recipe: "bin/helm template a . --set tag=$$(echo $$(echo) -n other b)", want: "own"},
+		"comment":              {recipe: "bin/helm template a . # -n other", want: "own"},
+		"two charts":           {recipe: "bin/helm template b . -n other >/dev/null\n\tbin/helm template a .", want: "own"},
+	} {
+		p, err := Read(t.Context(), newStubProject(t, projectFiles{
+			"Makefile":      "NAMESPACE = release\nrender:\n\t@" + tc.recipe + "\n",
+			"bin/helm":      "#!/bin/sh\ncat rendered.yaml\n",
+			"main.go":       mainWithManager,
+			"rendered.yaml": role + inOwnNamespace,
+		}))
+
+		harness.Must(t, err)
+		expect.Equal(t, name+": namespace of the Role", p.NamespaceOf(p.Objects[0]), tc.want)
+		expect.Equal(t, name+": namespace of the pod", p.Pod.Namespace, "own")
+		expect.Equal(t, name+": warnings", len(p.Warnings()), 0)
+	}
+}

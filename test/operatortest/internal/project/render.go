@@ -25,6 +25,8 @@ type rendering struct {
 
 	source  string // "make render" or defaultOverlay
 	warning string // says why the output of make render was not used, or is empty
+
+	helmNamespace string // the result of namespaceInRecipe
 }
 
 var errNoRenderTarget = errors.New("the project has no make target render")

@@ -1,0 +1,41 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package shell
+
+import (
+	"regexp"
+	"strings"
+)
+
+// These regular expressions describe the tokens of a script.
+const (
+	comment   = `#.*`
+	separator = `[\n;|&()]`
+	word      = `(?:` + quoted + `|` + substitution + `|` + redirection + `|[^\s;|&()])+`
+
+	// These parts of a word may contain spaces or separators.
+	quoted       = `'[^']*'|"(?:[^"\\]|\\.)*"|\\.`
+	substitution = "`[^`]*`" + `|\$\((?:[^()]|\([^()]*\))*\)` // nested at most once
+	redirection  = `>&`
+)
+
+// Commands splits a script into its commands, and those into words without quotation marks. It
+// expands nothing, and knows only enough syntax for the usual recipes of a Makefile.
+func Commands(script string) [][]string {
+	token := regexp.MustCompile(comment + "|" + separator + "|(" + word + ")")
+	unquote := strings.NewReplacer(`'`, "", `"`, "")
+	joinedLines := strings.ReplaceAll(script, "\\\n", "")
+
+	var commands [][]string
+	var words []string
+	for _, match := range token.FindAllStringSubmatch(joinedLines+"\n", -1) {
+		if text := match[1]; text != "" {
+			words = append(words, unquote.Replace(text))
+		} else if len(words) > 0 {
+			commands = append(commands, words)
+			words = nil
+		}
+	}
+	return commands
+}
