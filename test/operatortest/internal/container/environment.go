@@ -46,7 +46,8 @@ func (v variables) expand(text string) string {
 func (c *Container) environment(log io.Writer) (entries []string, values variables) {
 	container := c.project.Pod.Container
 	if len(container.EnvFrom) > 0 {
-		_, _ = fmt.Fprintln(log, "Ignoring envFrom, and using the variables from your environment.")
+		_, _ = fmt.Fprintln(log, "Ignoring envFrom, and using the variables from your environment. "+
+			"A reference such as $(NAME) to one of them needs Options.Env.")
 	}
 
 	values = variables{}
@@ -68,7 +69,7 @@ func (c *Container) environment(log io.Writer) (entries []string, values variabl
 			value = c.valueOf(v.ValueFrom)
 			if value == "" {
 				_, _ = fmt.Fprintf(log, "Ignoring the valueFrom of %s, and using the value from your environment.\n", v.Name)
-				value = os.Getenv(v.Name)
+				value = inheritedValue(v.Name)
 			}
 		}
 		set(v.Name, value)

@@ -55,9 +55,9 @@ func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, 
 	return args, env, errors.Join(portErr, homeErr)
 }
 
-// hideOtherClusters returns variables that hide the user's home directory, and the cluster in whose
-// pod the test may run. The new home directory has the kubeconfig in its usual place. This protects
-// the clients that an operator creates beside its manager, which package testbuild cannot reach.
+// hideOtherClusters returns variables that hide the user's home directory. The new home directory
+// has the kubeconfig in its usual place. This protects the clients that an operator creates beside
+// its manager, which package testbuild cannot reach.
 func (r *Rehearsal) hideOtherClusters(kubeconfig string) ([]string, error) {
 	home := filepath.Join(r.tempDir, "home")
 	if err := os.MkdirAll(filepath.Join(home, ".kube"), 0o700); err != nil {
@@ -68,6 +68,6 @@ func (r *Rehearsal) hideOtherClusters(kubeconfig string) ([]string, error) {
 		return nil, err
 	}
 
-	env := []string{"HOME=" + home, "USERPROFILE=" + home, "KUBERNETES_SERVICE_HOST=", "KUBERNETES_SERVICE_PORT="}
+	env := []string{"HOME=" + home, "USERPROFILE=" + home}
 	return env, os.WriteFile(filepath.Join(home, ".kube", "config"), text, 0o600)
 }
