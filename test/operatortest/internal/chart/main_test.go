@@ -5,6 +5,7 @@ package chart
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -23,11 +24,23 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if err := provideHelm(); err != nil {
+	if err := errors.Join(unsetHelmVariables(), provideHelm()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 	m.Run()
+}
+
+// unsetHelmVariables keeps the tests away from the developer's clusters and releases. For example,
+// HELM_KUBEAPISERVER wins over --kubeconfig.
+func unsetHelmVariables() error {
+	var errs []error
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "HELM_") {
+			errs = append(errs, os.Unsetenv(name))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func isInstalled(program string) bool {
