@@ -16,6 +16,23 @@
   {{- include "PROJECT.rejectContradictions" $chart }}
 {{- end }}
 
+{{- /* Sets $chart.workloads. Each item has an object that runs pods, and the spec of those pods. */}}
+{{- define "PROJECT.findWorkloads" }}
+  {{- $workloads := list }}
+  {{- range .objects }}
+    {{- $pod := dict }}
+    {{- if eq .kind "Pod" }}
+      {{- $pod = .spec }}
+    {{- else if eq .kind "CronJob" }}
+      {{- $pod = (((.spec.jobTemplate).spec).template).spec }}
+    {{- else if has .kind (list "Deployment" "StatefulSet" "DaemonSet" "ReplicaSet" "Job") }}
+      {{- $pod = (.spec.template).spec }}
+    {{- end }}
+    {{- if $pod }}{{ $workloads = append $workloads (dict "object" . "pod" $pod) }}{{ end }}
+  {{- end }}
+  {{- $_ := set . "workloads" $workloads }}
+{{- end }}
+
 {{- /* Prints the key of an object in $chart.objects. */}}
 {{- define "PROJECT.key" }}
   {{- printf "%s %s %s/%s" .apiVersion .kind (.metadata.namespace | default "") .metadata.name }}

@@ -60,10 +60,30 @@
   {{- end }}
   {{- if $name }}
     {{- $_ := set .deployment.spec.template.spec "serviceAccountName" $name }}
+    {{- include "PROJECT.renameAccountInWorkloads" (list . $name) }}
     {{- range .objects }}
       {{- range hasSuffix "RoleBinding" .kind | ternary .subjects list }}
         {{- if eq (printf "v1 %v %v/%v" .kind .namespace .name) $key }}{{ $_ := set . "name" $name }}{{ end }}
       {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /*
+(chart, name): gives the new name of the operator's account to the other workloads that use it.
+The account of a Job or Pod is immutable, so a change would fail helm upgrade. Only a hook is created anew each time.
+*/}}
+{{- define "PROJECT.renameAccountInWorkloads" }}
+  {{- $chart := first . }}
+  {{- $name := last . }}
+  {{- range $chart.workloads }}
+    {{- $account := .pod.serviceAccountName | default .pod.serviceAccount }}
+    {{- $namespace := .object.metadata.namespace | default $chart.Release.Namespace }}
+    {{- $sharesAccount := and $account (eq (toString $account) $chart.facts.serviceAccount) (eq $namespace $chart.Release.Namespace) }}
+    {{- $isHook := hasKey (.object.metadata.annotations | default dict) "helm.sh/hook" }}
+    {{- $isImmutable := and (has .object.kind (list "Job" "Pod")) (not $isHook) }}
+    {{- if and $sharesAccount (not $isImmutable) }}
+      {{- $_ := set .pod "serviceAccountName" $name }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -10,6 +10,7 @@ Any value may be missing, because helm upgrade --reuse-values hides the defaults
 {{- if $chart.watched }}{{ include "PROJECT.restrict" $chart }}{{ end }}
 {{- include "PROJECT.exempt" $chart }}
 {{- include "PROJECT.admission" $chart }}
+{{- include "PROJECT.findWorkloads" $chart }}
 {{- include "PROJECT.serviceAccount" $chart }}
 {{- include "PROJECT.editors" $chart }}
 {{- include "PROJECT.monitoring" $chart }}
