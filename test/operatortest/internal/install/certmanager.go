@@ -3,127 +3,177 @@
 
 package install
 
+// This file stands in for cert-manager, which does not run in the test's cluster.
+//
+// In a real cluster, cert-manager does two things for an operator's webhooks. For a Certificate
+// object, it writes a key pair to a Secret, which the operator's pod mounts. And it injects the CA
+// of that Certificate into each webhook configuration or CRD that asks for it with an annotation,
+// so that the API server trusts the operator.
+//
+// The Installer does both before it applies the manifests. It writes a self-signed certificate to
+// Options.CertDir, which takes the place of the mounted Secret, and injects the CA into its own
+// copy of the manifests. It then drops the objects that only cert-manager would have read.
+
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/client-go/util/cert"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
-// simulateCertManager stands in for cert-manager if the manifests rely on it for their webhooks. It
-// issues the serving certificate, injects the CA into the annotated objects, and removes the
-// objects that only cert-manager would act on.
+// simulateCertManager prepares the manifests and CertDir for a cluster without cert-manager.
 func (i *Installer) simulateCertManager() error {
 	for _, object := range i.project.Objects {
-		if len(project.ServiceHooks(object)) == 0 {
-			continue
-		}
-		source := project.SourceOfCA(i.project.Objects, object)
-		if source == "" {
-			continue
-		}
-		if len(i.project.CalledHooks(object)) == 0 && project.FindCertificate(i.project.Objects, source) == nil {
-			continue // a leftover annotation does no harm if the webhook is never called
-		}
-
-		ca, err := i.issue(source)
-		if err != nil {
+		if err := i.injectRequestedCA(object); err != nil {
 			return fmt.Errorf("%s: %w", project.Describe(object), err)
 		}
-		injectCA(object.Object, base64.StdEncoding.EncodeToString(ca))
+	}
+	if err := i.ensureMountedCertificate(); err != nil {
+		return err
 	}
 
-	// A migrated operator may read a certificate without having webhooks, as for its metrics.
-	_, statErr := os.Stat(filepath.Join(i.options.CertDir, "tls.crt"))
-	if statErr != nil && i.project.Layout.IsMigrated() && len(i.project.CertificateMounts()) > 0 {
-		if _, err := i.writeCertificate([]string{"localhost"}); err != nil {
-			return err
-		}
-	}
-
-	// Delete from a copy, because isForCertManager reads the objects in the meantime.
-	i.project.Objects = slices.DeleteFunc(slices.Clone(i.project.Objects), i.isForCertManager)
+	i.dropCertManagerObjects()
 	return nil
 }
 
-// isForCertManager reports whether object is one of cert-manager that should not be installed,
-// because no cert-manager runs here to act on it. One from test/prerequisites is there for the
-// operator to read, so it is installed if its CRD is. If not, isForCertManager logs a warning.
-func (i *Installer) isForCertManager(object *unstructured.Unstructured) bool {
-	kind := object.GroupVersionKind().GroupKind()
-	isShipped := i.project.PrerequisiteFile(object) == ""
-	isClusterIssuer := kind.Group == project.CertManagerGroup && kind.Kind == "ClusterIssuer"
-	isOfAddOn := strings.HasSuffix(kind.Group, "."+project.CertManagerGroup) // such as trust-manager
-
-	switch {
-	case isClusterIssuer || isOfAddOn:
-		return isShipped && i.project.CRDSpec(kind).Group == ""
-	case kind.Group != project.CertManagerGroup || kind.Kind != "Certificate" && kind.Kind != "Issuer":
-		return false
-	case isShipped:
-		return true
-	case i.project.CRDSpec(kind).Group != "":
-		return false // a prerequisite whose CRD is in the manifests
+// injectRequestedCA gives the webhooks in object the CA that its annotation asks for. It does
+// nothing if object has no such annotation, or no webhook that is reached through a Service.
+func (i *Installer) injectRequestedCA(object *unstructured.Unstructured) error {
+	if len(project.ServiceHooks(object)) == 0 {
+		return nil
+	}
+	certificateName := project.SourceOfCA(i.project.Objects, object)
+	if certificateName == "" {
+		return nil
 	}
 
-	i.warn(object, "is not installed: put its CRD into test/prerequisites")
-	return true
+	certificate := project.FindCertificate(i.project.Objects, certificateName)
+	if certificate == nil {
+		// A leftover annotation does no harm if the API server never calls these webhooks.
+		if len(i.project.CalledHooks(object)) == 0 {
+			return nil
+		}
+		return fmt.Errorf("its annotation %s refers to the Certificate %s, which is not in the manifests: see config/cert-manager",
+			project.InjectCAFrom, certificateName)
+	}
+
+	chain, err := i.ensureWebhookCertificate(certificate)
+	if err != nil {
+		return err
+	}
+	injectCA(object.Object, base64.StdEncoding.EncodeToString(chain))
+	return nil
 }
 
-// issue returns a self-signed certificate chain, in PEM, for the Certificate object that name
-// identifies as NAMESPACE/NAME.
-func (i *Installer) issue(name string) ([]byte, error) {
-	certificate := project.FindCertificate(i.project.Objects, name)
-	if certificate == nil {
-		return nil, fmt.Errorf("its annotation %s refers to the Certificate %s, which is not in the manifests: see config/cert-manager",
-			project.InjectCAFrom, name)
-	}
-	if chain, err := os.ReadFile(filepath.Join(i.options.CertDir, "tls.crt")); err == nil {
-		return chain, nil // the operator has only one webhook server
+// ensureWebhookCertificate returns the chain that the operator will serve, in PEM. If there is none
+// yet, it issues one for the given Certificate object. The operator has only one webhook server, so
+// all webhooks share the first chain.
+func (i *Installer) ensureWebhookCertificate(certificate *unstructured.Unstructured) ([]byte, error) {
+	if i.writtenChain != nil {
+		return i.writtenChain, nil
 	}
 
 	hosts := i.project.ServedNames(certificate)
 	if len(hosts) == 0 {
-		return nil, fmt.Errorf("the Certificate %s has no dnsNames: add the DNS name of the webhook Service", name)
+		return nil, fmt.Errorf("the Certificate %s/%s has no dnsNames: add the DNS name of the webhook Service",
+			certificate.GetNamespace(), certificate.GetName())
 	}
 
-	i.hasIssued = true
+	i.hasIssuedForWebhooks = true
 	return i.writeCertificate(hosts)
 }
 
-// writeCertificate writes the files of a cert-manager Secret to CertDir, with a self-signed
-// certificate for hosts, and returns its chain in PEM.
-func (i *Installer) writeCertificate(hosts []string) ([]byte, error) {
-	chain, key, err := cert.GenerateSelfSignedCertKey(hosts[0], nil, hosts[1:])
-	if err != nil {
-		return nil, err
-	}
-	return chain, errors.Join(
-		os.WriteFile(filepath.Join(i.options.CertDir, "tls.crt"), chain, 0o600),
-		os.WriteFile(filepath.Join(i.options.CertDir, "tls.key"), key, 0o600),
-		os.WriteFile(filepath.Join(i.options.CertDir, "ca.crt"), chain, 0o600),
-	)
+// HasIssuedCertificate reports whether Install has issued the webhooks' certificate in place of
+// cert-manager. If so, the operator must serve the files in CertDir.
+func (i *Installer) HasIssuedCertificate() bool {
+	return i.hasIssuedForWebhooks
 }
 
-// injectCA sets the caBundle of each webhook in a webhook configuration or a CRD.
-func injectCA(object map[string]any, ca string) {
-	hooks, _ := object["webhooks"].([]any)
-	conversion, _, _ := unstructured.NestedFieldNoCopy(object, "spec", "conversion", "webhook")
-	for _, hook := range append(hooks, conversion) {
-		if fields, ok := hook.(map[string]any); ok {
-			// This fails only for a malformed clientConfig, which the API server will report.
-			_ = unstructured.SetNestedField(fields, ca, "clientConfig", "caBundle")
+// ensureMountedCertificate writes a certificate if the operator's pod mounts one, but no webhook
+// has asked for it. An operator that was migrated from controller-runtime may need those files for
+// another server, such as that of its metrics.
+func (i *Installer) ensureMountedCertificate() error {
+	if i.writtenChain != nil {
+		return nil
+	}
+	readsCertificate := i.project.Layout.IsMigrated() && len(i.project.CertificateMounts()) > 0
+	if !readsCertificate {
+		return nil
+	}
+
+	_, err := i.writeCertificate([]string{"localhost"})
+	return err
+}
+
+// dropCertManagerObjects removes the objects of cert-manager that must not be installed.
+func (i *Installer) dropCertManagerObjects() {
+	var kept []*unstructured.Unstructured
+	for _, object := range i.project.Objects {
+		switch i.treatmentOf(object) {
+		case keepObject:
+			kept = append(kept, object)
+		case dropWithWarning:
+			i.warn(object, "is not installed: put its CRD into test/prerequisites")
+		case dropSilently:
 		}
 	}
+	i.project.Objects = kept
 }
 
-// HasIssuedCertificate reports whether Install has written a certificate for the webhooks to CertDir.
-func (i *Installer) HasIssuedCertificate() bool { return i.hasIssued }
+// A treatment says what happens to an object in a cluster without cert-manager.
+type treatment int
+
+const (
+	keepObject      treatment = iota // It is installed like any other object.
+	dropSilently                     // Only cert-manager would have read it.
+	dropWithWarning                  // The test wants it, but the cluster will not know its kind.
+)
+
+// treatmentOf decides whether object is installed. That depends on who is meant to read it. What
+// the project ships is for cert-manager. A prerequisite, which is an object from the directory
+// test/prerequisites, is for the operator.
+func (i *Installer) treatmentOf(object *unstructured.Unstructured) treatment {
+	kind := object.GroupVersionKind().GroupKind()
+	isShipped := i.project.PrerequisiteFile(object) == ""
+
+	switch {
+	case isCertificateOrIssuer(kind):
+		if isShipped {
+			return dropSilently
+		}
+		if !i.hasCRD(kind) {
+			return dropWithWarning
+		}
+	case isClusterIssuer(kind), belongsToAddOn(kind):
+		// The Installer does not stand in for these, so it keeps them if the cluster can store them.
+		if isShipped && !i.hasCRD(kind) {
+			return dropSilently
+		}
+	}
+	return keepObject
+}
+
+// hasCRD reports whether the manifests or the prerequisites define kind.
+func (i *Installer) hasCRD(kind schema.GroupKind) bool {
+	return i.project.CRDSpec(kind).Group != ""
+}
+
+func isCertificateOrIssuer(kind schema.GroupKind) bool {
+	if kind.Group != project.CertManagerGroup {
+		return false
+	}
+	return kind.Kind == "Certificate" || kind.Kind == "Issuer"
+}
+
+func isClusterIssuer(kind schema.GroupKind) bool {
+	return kind.Group == project.CertManagerGroup && kind.Kind == "ClusterIssuer"
+}
+
+// belongsToAddOn reports whether kind is in a subgroup of cert-manager, as trust-manager's Bundle is.
+func belongsToAddOn(kind schema.GroupKind) bool {
+	return strings.HasSuffix(kind.Group, "."+project.CertManagerGroup)
+}

@@ -34,7 +34,7 @@ type Options struct {
 	Client  client.Client // has all permissions
 	Log     io.Writer     // receives warnings
 	DataDir string        // where the cluster stores its data, or "" if it starts empty
-	CertDir string        // an existing directory, which receives the operator's certificate
+	CertDir string        // an empty directory, which receives the operator's certificate
 
 	// Wait polls check until it returns nil, and returns an error if that takes too long.
 	Wait func(ctx context.Context, check func(context.Context) error) error
@@ -45,8 +45,9 @@ type Installer struct {
 	options Options
 	project *project.Project // a clone, whose objects the Installer adapts
 
-	hasIssued bool   // see HasIssuedCertificate
-	standInCA []byte // the CA that simulateOwnCA has injected, or nil
+	writtenChain         []byte // the chain that writeCertificate has put into CertDir, or nil
+	hasIssuedForWebhooks bool   // see HasIssuedCertificate
+	standInCA            []byte // the CA that simulateOwnCA has injected, or nil
 
 	// postponed holds the objects that cannot be applied until the operator's conversion webhook is
 	// running.
