@@ -17,7 +17,8 @@ import (
 func mentionsWatchFlag(project fs.FS) (found bool) {
 	// Read errors are ignored, because an unreadable file is not compiled into the operator either.
 	_ = fs.WalkDir(project, ".", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && path != "." && (path == "vendor" || strings.HasPrefix(entry.Name(), ".")) {
+		isSubdirectory := err == nil && entry.IsDir() && path != "."
+		if isSubdirectory && (path == "vendor" || strings.HasPrefix(entry.Name(), ".")) {
 			return fs.SkipDir
 		}
 
@@ -85,7 +86,10 @@ func (in *installer) namespacedRoles() (objects []*object) {
 			// the rules that this leaves empty.
 			role.Object["rules"] = slices.DeleteFunc(rules, func(rule any) bool {
 				f, _ := rule.(fields)
-				return f["nonResourceURLs"] != nil || !in.grantsRights() && !removeReviews(f)
+				if f["nonResourceURLs"] != nil {
+					return true
+				}
+				return !in.grantsRights() && !removeReviews(f)
 			})
 		}
 

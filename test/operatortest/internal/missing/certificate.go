@@ -36,7 +36,8 @@ func (p *Project) isForCertificate(request Permission, install Install) bool {
 		return false
 	}
 	// A create request carries no name when it is authorized.
-	return request.Name == install.CertificateSecret || request.Name == "" && request.Verb == "create"
+	isNamelessCreate := request.Name == "" && request.Verb == "create"
+	return request.Name == install.CertificateSecret || isNamelessCreate
 }
 
 // certificateMarkers returns the missing RBAC markers for a request from package webhook/certs. It

@@ -122,7 +122,10 @@ func (a *authorizer) permits(spec authorizationv1.SubjectAccessReviewSpec) bool 
 				return a.refused[a.asInMarkers(bindPermission(attrs.Name, attrs.Namespace))]
 			}
 		}
-		return attrs != nil && a.mayGrant && (attrs.Verb == "escalate" || attrs.Verb == "bind")
+		if attrs == nil || !a.mayGrant {
+			return false
+		}
+		return attrs.Verb == "escalate" || attrs.Verb == "bind"
 	}
 
 	if isOptionalList(attrs) {

@@ -43,7 +43,10 @@ func Describe(object *unstructured.Unstructured) string {
 // both "" and the namespace in which it is installed.
 func (p *Project) Has(kind, namespace, name string) bool {
 	return slices.ContainsFunc(p.Objects, func(o *unstructured.Unstructured) bool {
-		return o.GetKind() == kind && o.GetName() == name && (o.GetNamespace() == namespace || p.NamespaceOf(o) == namespace)
+		if o.GetKind() != kind || o.GetName() != name {
+			return false
+		}
+		return o.GetNamespace() == namespace || p.NamespaceOf(o) == namespace
 	})
 }
 

@@ -122,8 +122,11 @@ func (p *Project) clusterRulesOf(namespace, account string) []rbacv1.PolicyRule 
 // allowsChange reports whether rule allows an update or a patch of a webhook configuration or CRD.
 func allowsChange(rule rbacv1.PolicyRule, target *unstructured.Unstructured) bool {
 	resource := strings.ToLower(target.GetKind()) + "s"
-	return sets.New(rule.APIGroups...).HasAny("*", target.GroupVersionKind().Group) &&
+	allowsForKind := sets.New(rule.APIGroups...).HasAny("*", target.GroupVersionKind().Group) &&
 		sets.New(rule.Resources...).HasAny("*", resource) &&
-		sets.New(rule.Verbs...).HasAny("*", "update", "patch") &&
-		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, target.GetName()))
+		sets.New(rule.Verbs...).HasAny("*", "update", "patch")
+	if !allowsForKind {
+		return false
+	}
+	return len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, target.GetName())
 }

@@ -107,8 +107,9 @@ func newProject(dir string, objects []*unstructured.Unstructured, container stri
 func (p *Project) Summary() (info missing.Install) {
 	info.Layout = p.Layout
 	for _, object := range p.Objects {
-		info.HasClusterRole = info.HasClusterRole ||
-			object.GetKind() == "ClusterRole" && p.PrerequisiteFile(object) == ""
+		if object.GetKind() == "ClusterRole" && p.PrerequisiteFile(object) == "" {
+			info.HasClusterRole = true
+		}
 		if len(ServiceHooks(object)) > 0 {
 			info.Trusting = append(info.Trusting, object.GetName())
 		}
