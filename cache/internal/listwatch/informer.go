@@ -71,7 +71,7 @@ func (i informer) SetWatchErrorHandler(handler toolscache.WatchErrorHandler) err
 // nil. Reads that wait for the informer still learn of each failure.
 func (i informer) SetWatchErrorHandlerWithContext(handler toolscache.WatchErrorHandlerWithContext) error {
 	if handler == nil {
-		return i.SharedIndexInformer.SetWatchErrorHandlerWithContext(i.source.health.reflectorFailed)
+		return i.SharedIndexInformer.SetWatchErrorHandlerWithContext(i.source.reflectorFailed)
 	}
 	return i.SharedIndexInformer.SetWatchErrorHandlerWithContext(func(ctx context.Context, r *toolscache.Reflector, err error) {
 		handler(ctx, r, err)
