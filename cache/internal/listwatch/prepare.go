@@ -135,10 +135,10 @@ func (r *requester) callTransform(in any) (any, error) {
 // preparePacked transforms and compresses a packed object. It returns a decoded object instead if
 // the transform returns another type, or if packing the object again would lose data.
 func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
-	in.Kind = r.packed
+	in.Kind = r.packedKind
 
 	// Avoid decoding the object where possible.
-	typedJSON := r.onlyJSON && r.packed.Type != reflect.TypeFor[*unstructured.Unstructured]()
+	typedJSON := r.onlyJSON && r.packedKind.Type != reflect.TypeFor[*unstructured.Unstructured]()
 	switch {
 	case typedJSON:
 		// Always decode typed JSON. It may not fit the Go type, and it is faster to read once
@@ -149,7 +149,7 @@ func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 		return compressed(in.DropManagedFields())
 	}
 
-	obj := reflect.New(r.packed.Type.Elem()).Interface().(runtime.Object)
+	obj := reflect.New(r.packedKind.Type.Elem()).Interface().(runtime.Object)
 	if err := in.DecodeInto(obj); err != nil {
 		return nil, err
 	}
@@ -157,11 +157,11 @@ func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reflect.TypeOf(transformed) != r.packed.Type {
+	if reflect.TypeOf(transformed) != r.packedKind.Type {
 		return store.Box(transformed), nil
 	}
 
-	out, err := packed.Of(r.packed, store.Box(transformed))
+	out, err := packed.Of(r.packedKind, store.Box(transformed))
 	if typedJSON && (err != nil || !decodesTo(out, transformed)) {
 		return store.Box(transformed), nil
 	}

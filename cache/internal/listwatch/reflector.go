@@ -5,7 +5,6 @@ package listwatch
 
 import (
 	"context"
-	"net/http"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -19,56 +18,92 @@ import (
 	"k8s.io/utils/ptr"
 )
 
+// client-go's reflector fills the store. It lists all objects, watches them from the list's
+// resourceVersion on, and starts over when it cannot resume the watch. This file has the three
+// functions that a Source gives it: listAll, watch and reflectorFailed.
+//
+// The reflector alone decides when to call them. They add three rules to a plain request:
+//
+//   - A list never returns a state from before this process's own writes.
+//   - After the server was restored from a backup, its old resourceVersions mean nothing. Requests
+//     then fail until the reflector starts over from the latest state (see restore.go).
+//   - A kind that is allowed to be uninstalled looks empty while it is (see removal.go).
+
+// These values of ListOptions.ResourceVersion have a special meaning to the API server.
+const (
+	latestState = ""  // the most recent state
+	anyState    = "0" // whatever the server has cached, however old
+)
+
+const (
+	// listPageSize is the number of objects per page of the reflector's lists. client-go's default
+	// of 500 assumes that lists are rarely paginated, but our first list always is. Pages are large
+	// because each additional request can fail.
+	listPageSize = 5000
+
+	// smallPageSize replaces listPageSize where the size of a page determines peak memory: if a
+	// transform may shrink the objects, and for Secrets, which are often large.
+	smallPageSize = 500
+)
+
 // listAll is the reflector's list function. It returns the objects in scope, or one page of them.
 func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-	latest := s.latestListed.Load()
-	if unchanged := latest != nil && *latest == opts.ResourceVersion; unchanged || opts.ResourceVersion == "0" {
-		// Ask for the latest state, as streamed lists do, in place of two kinds of version.
-		//
-		// With "0", the server may answer with a state that predates this process's own writes.
-		//
-		// The version of an earlier list of the latest state comes from etcd. The watch cache of an
-		// older server reaches it only with the next event for the kind, and until then a list at
-		// that version would wait in vain.
-		opts.ResourceVersion = ""
-	}
+	opts.ResourceVersion = s.versionToList(opts.ResourceVersion)
+	opts.Limit = s.limitFor(opts)
+	wantsLatest := opts.ResourceVersion == latestState
+	isFirstPage := opts.Continue == ""
 
-	if opts.ResourceVersion != "" {
-		// After a paginated first list, the reflector relists with both its last version and a
-		// limit. The server takes that combination as a request for exactly the old state.
-		opts.Limit = 0
-	} else if opts.Limit > 0 && s.config.NewInformer == nil {
-		opts.Limit = s.pageSize()
-	}
-
-	// After a restore from a backup, only a new list of the latest state may go ahead.
-	if _, err := s.restore.admit(opts.ResourceVersion == "" && opts.Continue == ""); err != nil {
+	startsOver := wantsLatest && isFirstPage
+	if _, err := s.restore.admit(startsOver); err != nil {
 		return nil, err
 	}
 
 	list, err := s.listWith(ctx, s.namespace, opts, s.prepareForReflector)
-	if s.isRemoved(err) && opts.Continue == "" {
-		if !s.removed.Swap(true) {
-			s.health.log.Info("An optional kind was uninstalled, will resume watching when it is reinstalled")
-		}
-
-		// An empty list clears the store and sends a delete event for each object. Those events
-		// must not reach a handler that does not expect the kind to disappear.
-		if s.requiringHandlers.Load() == 0 || len(s.store.Keys()) == 0 {
-			list, err = &internalversion.List{}, nil
-		}
+	if s.meansKindRemoved(err) && isFirstPage {
+		list, err = s.listOfRemovedKind(err)
 	}
 	if err != nil {
 		return nil, err
 	}
 
-	if opts.ResourceVersion == "" {
-		s.latestListed.Store(new(list.ResourceVersion))
+	if wantsLatest {
+		s.latestListed.Store(new(list.ResourceVersion)) // for versionToList
 	}
-	if list.Continue == "" {
+	if isLastPage := list.Continue == ""; isLastPage {
 		s.listCompleted()
 	}
 	return list, nil
+}
+
+// versionToList returns the resourceVersion to send for the one that the reflector has requested.
+func (s *Source) versionToList(requested string) string {
+	if requested == anyState {
+		return latestState // the server's cache may lack this process's own writes
+	}
+
+	// If no event has followed the previous list, the reflector requests that list's version, which
+	// came from etcd. The watch cache of an older server reaches it only with the kind's next
+	// event, so the request would wait in vain.
+	if previous := s.latestListed.Load(); previous != nil && *previous == requested {
+		return latestState
+	}
+	return requested
+}
+
+// limitFor returns the limit to send for a list of the reflector.
+func (s *Source) limitFor(opts metav1.ListOptions) int64 {
+	const noLimit = 0
+	if opts.ResourceVersion != latestState {
+		// After a paginated first list, the reflector relists with both its last version and a
+		// limit. The server would take that combination as a request for exactly the old state.
+		return noLimit
+	}
+
+	isUsersInformer := s.config.NewInformer != nil // it chooses its own page size
+	if opts.Limit <= noLimit || isUsersInformer {
+		return opts.Limit
+	}
+	return s.pageSize()
 }
 
 // pageSize returns the number of objects to request per page when listing the whole scope.
@@ -79,13 +114,26 @@ func (s *Source) pageSize() int64 {
 	return listPageSize
 }
 
+// listOfRemovedKind records that the kind was uninstalled. It returns an empty list, which makes
+// the reflector empty the store, or notFoundErr if the store must keep its objects.
+func (s *Source) listOfRemovedKind(notFoundErr error) (*internalversion.List, error) {
+	s.markRemoved()
+	if !s.mayEmptyStore() {
+		return nil, notFoundErr
+	}
+	return &internalversion.List{}, nil
+}
+
 // listCompleted is called at the end of each of the reflector's lists, before the store receives
 // the objects.
 func (s *Source) listCompleted() {
 	s.lists.Add(1)
 	s.continuity.listed()
-	for _, u := range s.Unreadables() {
-		u.Outdate()
+
+	// An object that could not be read may be readable in the new list. Make that count as an
+	// update, although its resourceVersion is the same.
+	for _, placeholder := range s.Unreadables() {
+		placeholder.Outdate()
 	}
 }
 
@@ -93,69 +141,57 @@ func (s *Source) listCompleted() {
 // begin with an event for each existing object.
 func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 	streamsList := opts.SendInitialEvents != nil
-	if s.removed.Load() && opts.ResourceVersion == "" && !streamsList {
-		// The empty list that listAll returns for a removed kind has no version to resume from.
-		return nil, apierrors.NewGenericServerResponse(http.StatusNotFound, "watch",
-			schema.GroupResource{Group: s.gvk.Group, Resource: s.resource}, "", "", 0, false)
+	wantsLatest := opts.ResourceVersion == latestState
+	if s.IsRemoved() && wantsLatest && !streamsList {
+		// This watch follows listOfRemovedKind, whose empty list has no version to resume from.
+		return nil, s.kindNotFound()
 	}
 
-	restored, err := s.restore.admit(opts.ResourceVersion == "" && streamsList)
+	startsOver := wantsLatest && streamsList
+	restored, err := s.restore.admit(startsOver)
 	if err != nil {
 		return nil, err
 	}
 
-	opts.Watch = true
 	// A streamed list always needs bookmarks, because one marks the end of the initial events.
 	opts.AllowWatchBookmarks = s.scope.Bookmarks || streamsList
-
-	req := s.request(s.namespace, opts)
 	timeout := time.Duration(ptr.Deref(opts.TimeoutSeconds, 0)) * time.Second
-	req.Timeout(timeout)
+	serverWatch, err := s.requestWatch(ctx, opts, timeout)
+	if err != nil {
+		return nil, err
+	}
+
+	wasInterrupted := !s.continuity.opened(timeout)
+	if wasInterrupted && !streamsList {
+		// The server may have been down for a restore from a backup.
+		s.SuspectRestore()
+	}
+	return s.forward(ctx, serverWatch, streamsList, restored), nil
+}
+
+// requestWatch sends a watch request.
+func (s *Source) requestWatch(ctx context.Context, opts metav1.ListOptions, timeout time.Duration) (watch.Interface, error) {
+	opts.Watch = true
+	req := s.request(s.namespace, opts).Timeout(timeout)
 	if s.onlyMetadata {
 		req.SetHeader("Accept", metadataItems)
 	}
 
-	w, err := req.Watch(ctx)
+	serverWatch, err := req.Watch(ctx)
 	if err != nil {
 		if utilnet.IsConnectionRefused(err) || apierrors.IsTooManyRequests(err) {
-			// The reflector retries these errors without calling its error handler.
+			// The reflector retries these errors without calling reflectorFailed.
 			s.health.failed(ctx, err)
 		}
 		return nil, err
 	}
-
-	if direct := s.continuity.opened(timeout); !direct && !streamsList {
-		// The previous watch was interrupted, possibly because the server was being restored from a
-		// backup.
-		s.SuspectRestore()
-	}
-	return s.forward(ctx, w, streamsList, restored), nil
+	return serverWatch, nil
 }
 
-// isRemoved reports whether err, from a list or watch, is taken to mean that the kind has been
-// removed from the server. In that case listAll normally empties the store.
-//
-// TrackReads expects this for every kind that it watches. However, the server also returns NotFound
-// when a CRD merely stops serving this version, and the objects still exist. Any other handler
-// would then receive delete events for live objects, and might clean up after them. So while such a
-// handler is registered, a kind counts as removed only if its objects were deleted first, as
-// happens when a CRD is deleted.
-//
-// An optional kind always counts as removed for reads, but the store keeps its objects while a
-// handler requires the kind (see CountRequiring).
-func (s *Source) isRemoved(err error) bool {
-	switch {
-	case !apierrors.IsNotFound(err):
-		return false
-	case s.config.IsOptional(s.gvk):
-		return true
-	}
-	return s.trackingHandlers.Load() > 0 && (s.otherHandlers.Load() == 0 || len(s.store.Keys()) == 0)
-}
-
-// reflectorFailed is the reflector's error handler.
+// reflectorFailed is the reflector's error handler. It records every error for the reads that wait,
+// and reports all but the expected removal of a kind.
 func (s *Source) reflectorFailed(ctx context.Context, reflector *toolscache.Reflector, err error) {
-	if s.isRemoved(err) {
+	if s.meansKindRemoved(err) {
 		s.health.failedQuietly(err)
 	} else {
 		s.health.reflectorFailed(ctx, reflector, err)

@@ -15,35 +15,36 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/cache/packed"
-	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/internal/envelope"
-	"github.com/wherry-dev/wherry/internal/watchhttp"
 )
 
-// A requester sends the requests for one scope, and decodes the responses. It knows nothing of the
-// store.
+// A requester builds the list and watch requests of one informer, and decodes the lists.
+//
+// It confines every request to the informer's scope: the namespace, selectors and shard to which
+// the cache's options restrict the kind. So no caller can receive an object that the informer would
+// not hold. The requester knows nothing of the store.
 type requester struct {
-	config     *Config
+	config *Config
+	client rest.Interface
+
+	// These fields say what is requested.
 	gvk        schema.GroupVersionKind
 	resource   string
-	namespace  string // empty for all namespaces, and for cluster-scoped kinds
-	namespaced bool
 	scope      *Scope
-	client     rest.Interface
+	namespaced bool
+	namespace  string // metav1.NamespaceAll, unless the scope is limited to one namespace
 
+	// These fields say how it is requested and decoded. format.go has the rules.
 	noRetries    bool         // client-go must not retry list requests
 	onlyMetadata bool         // request PartialObjectMetadata instead of whole objects
 	onlyJSON     bool         // the objects cannot be read from protobuf
-	packed       *packed.Kind // what packed objects decode into; nil if objects are stored decoded
+	packedKind   *packed.Kind // what packed objects decode into; nil if objects are stored decoded
 
 	// newItem returns an empty object into which to decode one from the server.
 	newItem func() runtime.Object
@@ -57,155 +58,70 @@ type requester struct {
 	transformMu sync.Mutex
 }
 
-const (
-	// listPageSize is the number of objects per page of the reflector's lists. client-go's default
-	// of 500 assumes that lists are rarely paginated, but our first list always is. Pages are large
-	// because each additional request can fail.
-	listPageSize = 5000
-
-	// smallPageSize replaces listPageSize where the size of a page determines peak memory: if a
-	// transform may shrink the objects, and for Secrets, which are often large.
-	smallPageSize = 500
-
-	// metadataItems and metadataList are the Accept headers for a watch and for a list of metadata.
-	// They prefer protobuf to JSON.
-	metadataItems = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1," +
-		"application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
-	metadataList = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1," +
-		"application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
-)
-
-var (
-	optionsGV      = schema.GroupVersion{Version: "v1"}
-	metadataScheme = newMetadataScheme()
-	optionsCodec   = runtime.NewParameterCodec(metadataScheme)
-)
-
-// newMetadataScheme returns a scheme with the list options, the metadata types and the types of
-// watch events.
-func newMetadataScheme() *runtime.Scheme {
-	s := runtime.NewScheme()
-	metav1.AddToGroupVersion(s, optionsGV)
-	if err := metav1.AddMetaToScheme(s); err != nil {
-		panic(err) // cannot happen: it registers a fixed set of types
-	}
-	return s
-}
-
 // newRequester returns the requester for one scope. example is an empty object of the kind, in the
-// form to be stored: typed, unstructured or metadata.
+// form that the program reads: typed, unstructured or metadata.
 func newRequester(
-	c *Config, example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc *Scope,
+	config *Config, example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, scope *Scope,
 ) (*requester, error) {
-	form := apiutil.FormOf(example)
-	r := &requester{config: c, gvk: gvk, resource: mapping.Resource.Resource, scope: sc, onlyMetadata: form == apiutil.Metadata}
-
-	_, readsProtobuf := example.(envelope.Unmarshaler)
-	asksForProtobuf := c.REST.ContentType != "" && readsProtobuf
-	customResource := form == apiutil.Typed && !apiutil.SpeaksProtobuf(gvk) && !asksForProtobuf
-	r.onlyJSON = form == apiutil.Unstructured || customResource
-
-	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
-		r.namespace, r.namespaced = sc.RequestNamespace(), true
+	r := &requester{
+		config:     config,
+		gvk:        gvk,
+		resource:   mapping.Resource.Resource,
+		scope:      scope,
+		namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,
+	}
+	if r.namespaced {
+		r.namespace = scope.RequestNamespace()
 	}
 
-	// The scheme decides which Go type client-go's decoder creates for an event.
-	config, scheme, httpClient := rest.CopyConfig(c.REST), metadataScheme, watchhttp.Client(c.HTTP, watchhttp.End)
-	switch {
-	case shouldPack(c, example, gvk, sc):
-		r.packed = &packed.Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example)}
-		example = &packed.Object{}
-		scheme = apiutil.SchemeFor(example, gvk, metadataScheme)
-		if form == apiutil.Unstructured {
-			config.ContentType = runtime.ContentTypeJSON
-		}
-	case form == apiutil.Typed:
-		scheme = apiutil.SchemeFor(example, gvk, c.Scheme)
-	case form == apiutil.Metadata && config.ContentType == "":
-		config.ContentType = runtime.ContentTypeProtobuf
+	objectFormat := r.chooseFormat(example)
+	r.onlyMetadata = objectFormat == metadataFormat
+	r.onlyJSON = r.needsJSON(example)
+	if objectFormat == packedFormat {
+		r.packedKind = &packed.Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example)}
+		r.newItem = func() runtime.Object { return &packed.Object{} }
+	} else {
+		r.newItem = func() runtime.Object { return NewLike(example, gvk) }
 	}
-	r.newItem = func() runtime.Object { return NewLike(example, gvk) }
 
 	var err error
-	getsJSON := config.ContentType == runtime.ContentTypeJSON || r.onlyJSON
-	if form == apiutil.Typed && r.packed == nil && getsJSON {
-		r.client, err = r.jsonClient(config, serializer.NewCodecFactory(scheme).WithoutConversion(), httpClient)
-		return r, err
-	}
-	r.client, err = apiutil.RESTClientForGVK(gvk, false, form == apiutil.Unstructured && r.packed == nil,
-		config, serializer.NewCodecFactory(scheme), httpClient)
+	r.client, err = r.newRESTClient(objectFormat, example)
 	return r, err
 }
 
-// shouldPack reports whether the objects of a scope are stored packed, that is, still encoded.
-func shouldPack(c *Config, example runtime.Object, gvk schema.GroupVersionKind, sc *Scope) bool {
-	form := apiutil.FormOf(example)
-	if form == apiutil.Metadata || c.NewInformer != nil {
-		return false
-	}
-	if sc.Packed != nil {
-		return *sc.Packed
-	}
+// A prepareFunc converts an object from the server into the one that is stored.
+type prepareFunc func(runtime.Object) (runtime.Object, error)
 
-	// By default, pack if reads copy their results anyway, and decoding an object costs about as
-	// much as copying it, as it does for protobuf.
-	_, readsProtobuf := example.(envelope.Unmarshaler)
-	sendsProtobuf := apiutil.SpeaksProtobuf(gvk) && (c.REST.ContentType == "" || c.REST.ContentType == runtime.ContentTypeProtobuf)
-	return form == apiutil.Typed && readsProtobuf && sendsProtobuf && !sc.Share && !sc.HasOwnTransform()
-}
-
-// NewLike returns an empty object of example's Go type. If that is Unstructured, its kind is set to
-// gvk.
-func NewLike(example runtime.Object, gvk schema.GroupVersionKind) runtime.Object {
-	obj := reflect.New(reflect.TypeOf(example).Elem()).Interface().(runtime.Object)
-	if u, ok := obj.(*unstructured.Unstructured); ok {
-		u.SetGroupVersionKind(gvk)
-	}
-	return obj
-}
-
-// request builds a list or watch request in namespace, and adds the scope's selectors to those of
-// opts.
-func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Request {
-	if r.namespace != "" && namespace != r.namespace {
-		// The scope has no objects in that namespace, and RBAC may forbid a request there. Ask in
-		// the scope's own namespace, with a field selector that matches nothing in it.
-		opts.FieldSelector = strings.Trim(opts.FieldSelector+","+fields.OneTermEqualSelector(store.NamespaceField, namespace).String(), ",")
-		namespace = r.namespace
-	}
-
-	if !r.scope.Label.Empty() {
-		opts.LabelSelector = strings.Trim(r.scope.Label.String()+","+opts.LabelSelector, ",")
-	}
-	if scopeFields := r.scope.Field.String(); opts.FieldSelector == "" {
-		opts.FieldSelector = scopeFields
-	} else if scopeFields != "" {
-		opts.FieldSelector += "," + scopeFields
-	}
-	if r.scope.Shard != nil {
-		opts.ShardSelector = r.scope.Shard.String()
-	}
-
-	req := r.client.Get().
-		NamespaceIfScoped(namespace, namespace != "").
-		Resource(r.resource).
-		SpecificallyVersionedParams(&opts, optionsCodec, optionsGV)
-	if r.onlyJSON {
-		// Be explicit, because client-go's feature gates may make CBOR the default.
-		req.SetHeader("Accept", runtime.ContentTypeJSON)
-	}
-	return req
-}
-
-// list sends one list request. The objects it returns are ready to be stored.
+// list sends one list request. The objects that it returns are ready to be stored.
 func (r *requester) list(ctx context.Context, namespace string, opts metav1.ListOptions) (*internalversion.List, error) {
 	return r.listWith(ctx, namespace, opts, r.prepare)
 }
 
 // listWith sends one list request, and passes each object through prepare.
 func (r *requester) listWith(
-	ctx context.Context, namespace string, opts metav1.ListOptions, prepare func(runtime.Object) (runtime.Object, error),
+	ctx context.Context, namespace string, opts metav1.ListOptions, prepare prepareFunc,
 ) (*internalversion.List, error) {
+	list, err := r.fetchList(ctx, namespace, opts)
+	if err != nil {
+		return nil, err
+	}
+
+	// A server that does not support shards ignores their selector, and sends all objects.
+	if shard := r.scope.Shard; shard != nil {
+		list.Items = slices.DeleteFunc(list.Items, func(obj runtime.Object) bool { return !InShard(shard, obj) })
+	}
+
+	for i, item := range list.Items {
+		list.Items[i], err = prepare(item)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
+// fetchList sends one list request, and decodes the response.
+func (r *requester) fetchList(ctx context.Context, namespace string, opts metav1.ListOptions) (*internalversion.List, error) {
 	req := r.request(namespace, opts).Timeout(r.config.HTTP.Timeout)
 	if r.noRetries {
 		req.MaxRetries(0)
@@ -226,14 +142,52 @@ func (r *requester) listWith(
 	if err != nil {
 		return nil, fmt.Errorf("decode the list of %s: %w", r.gvk, err)
 	}
-
-	if r.scope.Shard != nil { // the server may have ignored the shard selector
-		list.Items = slices.DeleteFunc(list.Items, func(obj runtime.Object) bool { return !InShard(r.scope.Shard, obj) })
-	}
-	for i := range list.Items {
-		if list.Items[i], err = prepare(list.Items[i]); err != nil {
-			return nil, err
-		}
-	}
 	return list, nil
+}
+
+// request builds a list or watch request for the objects that are in namespace, match opts, and
+// belong to the scope.
+func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Request {
+	outsideScope := r.namespace != metav1.NamespaceAll && namespace != r.namespace
+	if outsideScope {
+		// The result must be empty, but the caller still needs its resourceVersion. RBAC may forbid
+		// a request in that namespace, so ask in the scope's own for objects of the other one.
+		matchesNothing := fields.OneTermEqualSelector(store.NamespaceField, namespace)
+		opts.FieldSelector = joinSelectors(opts.FieldSelector, matchesNothing.String())
+		namespace = r.namespace
+	}
+	r.addScopeSelectors(&opts)
+
+	req := r.client.Get().
+		NamespaceIfScoped(namespace, namespace != metav1.NamespaceAll).
+		Resource(r.resource).
+		SpecificallyVersionedParams(&opts, optionsCodec, optionsGV)
+	if r.onlyJSON {
+		// Be explicit, because client-go's feature gates may make CBOR the default.
+		req.SetHeader("Accept", runtime.ContentTypeJSON)
+	}
+	return req
+}
+
+// addScopeSelectors narrows opts by the scope's label, field and shard selectors.
+func (r *requester) addScopeSelectors(opts *metav1.ListOptions) {
+	if !r.scope.Label.Empty() {
+		joined := joinSelectors(r.scope.Label.String(), opts.LabelSelector)
+		opts.LabelSelector = strings.Trim(joined, ",") // the server rejects an empty label term
+	}
+	opts.FieldSelector = joinSelectors(opts.FieldSelector, r.scope.Field.String())
+	if r.scope.Shard != nil {
+		opts.ShardSelector = r.scope.Shard.String()
+	}
+}
+
+// joinSelectors returns the selector that requires both a and b. Either may be empty.
+func joinSelectors(a, b string) string {
+	if a == "" {
+		return b
+	}
+	if b == "" {
+		return a
+	}
+	return a + "," + b
 }

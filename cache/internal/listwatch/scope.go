@@ -4,6 +4,7 @@
 package listwatch
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"time"
@@ -43,6 +44,12 @@ func (sc *Scope) RequestNamespace() string {
 		return namespace
 	}
 	return sc.Namespace
+}
+
+// HasSameSelectors reports whether both scopes have the same label, field and shard selectors.
+// Selectors can be compared only by their text.
+func (sc *Scope) HasSameSelectors(other *Scope) bool {
+	return fmt.Sprint(sc.Label, sc.Field, sc.Shard) == fmt.Sprint(other.Label, other.Field, other.Shard)
 }
 
 // HasOwnTransform reports whether the scope has a transform other than StripManagedFields. Stored

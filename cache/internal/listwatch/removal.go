@@ -1,0 +1,59 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package listwatch
+
+import (
+	"net/http"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// The API server answers a list or watch with NotFound in two cases, which look the same:
+//
+//   - The kind's CRD was deleted, and its objects with it.
+//   - The CRD has stopped serving this API version, and its objects still exist.
+//
+// Emptying the store sends a delete event for each object. In the second case, an event handler
+// might then clean up after objects that still exist. So NotFound is an ordinary failure, unless
+// the program expects the kind to disappear. It does so for a kind that it has declared optional,
+// and for one that a controller watches only because a reconcile has read it (TrackReads).
+
+// meansKindRemoved reports whether err, from a list or watch, is taken to mean that the kind has
+// been removed from the server.
+func (s *Source) meansKindRemoved(err error) bool {
+	if !apierrors.IsNotFound(err) {
+		return false
+	}
+	if s.config.IsOptional(s.gvk) {
+		return true
+	}
+	if s.trackingHandlers.Load() <= 0 {
+		return false
+	}
+
+	// Other handlers cannot be misled if the objects were deleted first, as they are with their CRD.
+	return s.otherHandlers.Load() == 0 || s.isStoreEmpty()
+}
+
+// markRemoved makes IsRemoved true until a watch works again, and logs that once.
+func (s *Source) markRemoved() {
+	if wasRemoved := s.removed.Swap(true); !wasRemoved {
+		s.health.log.Info("An optional kind was uninstalled, will resume watching when it is reinstalled")
+	}
+}
+
+// mayEmptyStore reports whether the store of a removed kind can be emptied without sending a delete
+// event to a handler that requires the kind. Even an optional kind can have such a handler.
+func (s *Source) mayEmptyStore() bool {
+	return s.requiringHandlers.Load() == 0 || s.isStoreEmpty()
+}
+
+func (s *Source) isStoreEmpty() bool { return len(s.store.Keys()) == 0 }
+
+// kindNotFound returns the error with which the server would refuse a watch of a removed kind.
+func (s *Source) kindNotFound() error {
+	resource := schema.GroupResource{Group: s.gvk.Group, Resource: s.resource}
+	return apierrors.NewGenericServerResponse(http.StatusNotFound, "watch", resource, "", "", 0, false)
+}
