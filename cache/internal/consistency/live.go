@@ -100,7 +100,7 @@ func (r *Reader) readLive(ctx context.Context, s ownwrites.Selection) (*ownwrite
 	if err != nil {
 		return nil, fmt.Errorf("the cache of %s has not yet observed a write by this client, and the live read failed: %w", r.gvk, err)
 	}
-	return r.writes.RecordList(objects, version, pending), nil
+	return r.writes.RecordLiveRead(objects, version, pending), nil
 }
 
 // list calls Source.List, and records a Forbidden response for WroteSinceRefusal.

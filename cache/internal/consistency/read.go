@@ -77,7 +77,7 @@ func (r *consistentRead) try() readResult {
 		return result
 	}
 
-	for _, list := range r.reader.writes.Lists(r.selection) {
+	for _, list := range r.reader.writes.RecentLiveReads(r.selection) {
 		if listResult := r.tryIn(list); listResult.done() {
 			return listResult
 		}
@@ -88,10 +88,10 @@ func (r *consistentRead) try() readResult {
 // tryIn is like findIn, but returns the objects only if they agree with the pending facts.
 func (r *consistentRead) tryIn(list *ownwrites.Fact) readResult {
 	s := &snapshot{read: r, list: list}
-	if behind := r.pending.Behind(s); len(behind) > 0 {
+	if behind := r.pending.TryRead(s); len(behind) > 0 {
 		return readResult{behind: behind}
 	}
-	return s.result // set by s.Read, which Behind has called
+	return s.result // set by s.Read, which TryRead has called
 }
 
 // findIn performs the read on list, the result of a live read, or on the store if list is nil.

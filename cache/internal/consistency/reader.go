@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -144,9 +145,14 @@ func (r *Reader) OnEvent(obj any) {
 	// Skip the ledger and its lock if there is no write to confirm and nobody to wake.
 	if r.writes.Len() > 0 || r.signalsEvents.Load() {
 		key, _ := toolscache.DeletionHandlingMetaNamespaceKeyFunc(obj)
-		r.writes.Event(key, store.VersionOf(obj))
+		r.writes.ObserveEvent(key, store.VersionOf(obj))
 	}
 }
+
+// markLate records that a read has waited for the watch in vain. The next event clears the mark.
+func (r *Reader) markLate() { r.lateSince.CompareAndSwap(0, time.Now().UnixNano()) }
+
+func (r *Reader) isMarkedLate() bool { return r.lateSince.Load() != 0 }
 
 // NextEvent returns a channel that is closed at the next event, or earlier.
 func (r *Reader) NextEvent() <-chan struct{} {

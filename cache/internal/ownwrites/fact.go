@@ -11,6 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 )
 
+// NoVersion stands for a resourceVersion that is not known. No store ever reaches it.
+const NoVersion = ""
+
 // Claim is what a fact says about its selection.
 type Claim int
 
@@ -139,7 +142,11 @@ func (f *Fact) agrees(key string, got metav1.Object, version string) bool {
 // the object as terminating first.
 func Lingers(obj metav1.Object) bool {
 	grace := obj.GetDeletionGracePeriodSeconds()
-	return obj.GetDeletionTimestamp() != nil && (len(obj.GetFinalizers()) > 0 || grace != nil && *grace > 0)
+	if obj.GetDeletionTimestamp() == nil {
+		return false
+	}
+	hasGracePeriod := grace != nil && *grace > 0
+	return len(obj.GetFinalizers()) > 0 || hasGracePeriod
 }
 
 // AtLeast reports whether both resourceVersions are numbers, and the first is the same as the other

@@ -10,6 +10,17 @@ import (
 	"time"
 )
 
+// An informer's store lags behind the API server. So the process can know more than the store: from
+// the response to a write, or from a live read, which is a read sent to the server. Each such piece
+// of knowledge is a Fact, and the Ledger holds it until the store has caught up. For example:
+//
+//  1. The store is at resourceVersion 90. A Create returns version 100, and RecordWrite adds a fact.
+//  2. A Get of the new object receives that fact from Pending, and waits on Changed.
+//  3. The store applies the event with version 100. ObserveEvent removes the fact, and wakes the Get.
+//
+// If the event is late, the Get makes a live read. RecordLiveRead then puts the response in the
+// place of the fact, and RecentLiveReads offers it to other reads.
+
 const (
 	// maxListAge is how long the result of a live read may answer other reads.
 	maxListAge = time.Minute
@@ -26,15 +37,16 @@ type Ledger struct {
 	storeVersion func() string
 	count        atomic.Int32 // number of facts, readable without mu
 
-	mu      sync.Mutex
-	facts   map[string][]*Fact // by Selection.Key, so "" has the facts about sets of objects
-	changed chan struct{}      // see Changed; created on demand
+	mu          sync.Mutex
+	objectFacts map[string][]*Fact // the facts about single objects, by the object's key
+	setFacts    []*Fact            // the facts about sets of objects, such as a namespace
+	changed     chan struct{}      // see Changed; created on demand
 }
 
 // NewLedger returns an empty ledger. storeVersion returns the resourceVersion that the store has
-// reached, or "".
+// reached, or NoVersion.
 func NewLedger(storeVersion func() string) *Ledger {
-	return &Ledger{storeVersion: storeVersion, facts: map[string][]*Fact{}}
+	return &Ledger{storeVersion: storeVersion, objectFacts: map[string][]*Fact{}}
 }
 
 // Len returns the number of facts. It is a single atomic load.
@@ -46,29 +58,19 @@ func (l *Ledger) Pending(s Selection) Pending {
 	defer l.mu.Unlock()
 
 	p := Pending{selection: s}
-	add := func(facts []*Fact) {
-		for _, f := range facts {
-			// An object whose name is unknown cannot affect a Get.
-			if f.overlaps(s) && (f.Claim != MaybeCreated || s.key == "") {
-				p.facts = append(p.facts, f)
-			}
+	if s.IsSingle() {
+		p.addRelevant(l.objectFacts[s.key])
+	} else {
+		for _, facts := range l.objectFacts {
+			p.addRelevant(facts)
 		}
 	}
-
-	// For a single object, only its own facts and those about sets of objects can matter.
-	if s.key != "" {
-		add(l.facts[s.key])
-		add(l.facts[""])
-		return p
-	}
-	for _, facts := range l.facts {
-		add(facts)
-	}
+	p.addRelevant(l.setFacts)
 	return p
 }
 
-// RecordWrite records the outcome of a write. version is that of the written object, or "" if the
-// response has none.
+// RecordWrite records the outcome of a write. version is that of the written object, or NoVersion
+// if the response has none.
 //
 // The caller must have taken priorFacts from [Ledger.Pending] before it sent the write, so that
 // they are certainly older than f. If f is about a single object, it replaces the prior facts about
@@ -78,30 +80,30 @@ func (l *Ledger) RecordWrite(f *Fact, version string, priorFacts Pending) {
 	defer l.mu.Unlock()
 
 	f.writtenAt = time.Now()
-	l.add(f, version)
+	l.addLocked(f, version)
 
 	for _, old := range priorFacts.facts {
-		if f.key != "" && old.key == f.key {
+		if f.IsSingle() && old.key == f.key {
 			// A waiting read may still hold the old fact. Make sure that the fact has a version, or
 			// the store could never reach it.
 			old.learnVersion(version)
-			l.remove(old)
+			l.removeLocked(old)
 		}
 	}
 }
 
-// RecordList records the result of a live read, so that no later read shows an older state. version
-// is that of the response.
+// RecordLiveRead records the result of a live read, so that no later read shows an older state.
+// version is that of the response.
 //
 // The caller must have taken priorFacts from [Ledger.Pending], for the selection of the live read,
 // before it sent the request. The response then reflects all of them, and replaces those whose
 // objects it describes.
-func (l *Ledger) RecordList(objects map[string]Object, version string, priorFacts Pending) *Fact {
+func (l *Ledger) RecordLiveRead(objects map[string]Object, version string, priorFacts Pending) *Fact {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	f := &Fact{Selection: priorFacts.selection, Claim: Listed, Objects: objects}
-	l.add(f, version)
+	l.addLocked(f, version)
 
 	priorFacts.LearnVersion(version)
 	for _, old := range priorFacts.facts {
@@ -112,30 +114,35 @@ func (l *Ledger) RecordList(objects map[string]Object, version string, priorFact
 		}
 		if f.replaces(old) {
 			old.replacedBy.Store(f)
-			l.remove(old)
+			l.removeLocked(old)
 		}
 	}
 
-	l.wake()
+	l.wakeLocked()
 	return f
 }
 
-// Lists returns the results of recent live reads that cover a selection and are not older than the
-// store. While the watch is late, a read may try these as its [Snapshot], and need not ask the API
-// server again.
-func (l *Ledger) Lists(s Selection) []*Fact {
+// RecentLiveReads returns the results of live reads that can answer a read of s. While the watch is
+// late, a read may try these as its [Snapshot], and need not ask the API server again.
+func (l *Ledger) RecentLiveReads(s Selection) []*Fact {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	candidates, version := slices.Clone(l.facts[""]), l.storeVersion()
-	if s.key != "" {
-		candidates = append(candidates, l.facts[s.key]...)
+	candidates := slices.Clone(l.setFacts)
+	if s.IsSingle() {
+		candidates = append(candidates, l.objectFacts[s.key]...)
 	}
 
-	return slices.DeleteFunc(candidates, func(f *Fact) bool {
-		outdated := version != "" && !AtLeast(f.Version(), version)
-		return f.Claim != Listed || outdated || time.Since(f.recordedAt) > maxListAge || !f.covers(s)
-	})
+	storeVersion := l.storeVersion()
+	return slices.DeleteFunc(candidates, func(f *Fact) bool { return !f.canAnswer(s, storeVersion) })
+}
+
+// canAnswer reports whether f is the result of a recent live read that covers s, and is at least as
+// new as the store.
+func (f *Fact) canAnswer(s Selection, storeVersion string) bool {
+	isNewEnough := storeVersion == NoVersion || AtLeast(f.Version(), storeVersion)
+	isRecentLiveRead := f.Claim == Listed && time.Since(f.recordedAt) <= maxListAge
+	return isRecentLiveRead && isNewEnough && f.covers(s)
 }
 
 // Changed returns a channel that is closed when a read that was behind should look again.
@@ -148,40 +155,54 @@ func (l *Ledger) Changed() <-chan struct{} {
 	return l.changed
 }
 
-// Event removes the facts that an event has confirmed, and wakes the reads that wait. It must be
-// called after the store has applied the event, with the key and the version of the event's object.
-func (l *Ledger) Event(key, objectVersion string) {
+// ObserveEvent removes the facts that an event has confirmed, and wakes the reads that wait. It
+// must be called after the store has applied the event, with the key and version of its object.
+func (l *Ledger) ObserveEvent(key, objectVersion string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	version := l.storeVersion()
-	reached := func(f *Fact) bool { return AtLeast(version, f.Version()) }
-	l.removeIf("", reached)
-
-	// A fact is also confirmed by an event with exactly the version of its object, which works even
-	// if versions cannot be ordered. The exception is a Deleting fact, whose object has the version
-	// from before the deletion.
-	l.removeIf(key, func(f *Fact) bool {
-		obj := f.Objects[key]
-		return reached(f) || f.Claim != Deleting && obj != nil && objectVersion != "" && obj.GetResourceVersion() == objectVersion
+	// To keep events cheap, the facts about other single objects are left to Prune.
+	storeVersion := l.storeVersion()
+	l.removeSetFactsLocked(func(f *Fact) bool { return f.isReachedBy(storeVersion) })
+	l.removeObjectFactsLocked(key, func(f *Fact) bool {
+		return f.isReachedBy(storeVersion) || f.isConfirmedByEvent(objectVersion)
 	})
-	l.wake()
+	l.wakeLocked()
 }
 
-// Prune removes the facts that the store has reached, and those that have expired (see
-// maxUnorderedAge). It must be called regularly, because not every fact has an event.
+// isReachedBy reports whether a store at the given version includes the fact.
+func (f *Fact) isReachedBy(storeVersion string) bool { return AtLeast(storeVersion, f.Version()) }
+
+// isConfirmedByEvent reports whether an event has delivered exactly the object that f describes.
+// Unlike isReachedBy, that works even if versions cannot be ordered.
+func (f *Fact) isConfirmedByEvent(objectVersion string) bool {
+	if f.Claim == Deleting {
+		return false // its object has the version from before the deletion
+	}
+	obj := f.Objects[f.key]
+	return obj != nil && objectVersion != NoVersion && obj.GetResourceVersion() == objectVersion
+}
+
+// Prune removes the facts that the store has reached, and those that have expired. It must be
+// called regularly, because not every fact has an event.
 func (l *Ledger) Prune() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	version := l.storeVersion()
-	for key := range l.facts {
-		l.removeIf(key, func(f *Fact) bool {
-			unordered := !IsNumber(version) || f.Version() != "" && !IsNumber(f.Version())
-			return AtLeast(version, f.Version()) || unordered && time.Since(f.writtenAt) > maxUnorderedAge
-		})
+	storeVersion := l.storeVersion()
+	l.removeFactsLocked(func(f *Fact) bool { return f.isReachedBy(storeVersion) || f.hasExpired(storeVersion) })
+	l.wakeLocked()
+}
+
+// hasExpired reports whether f is older than maxUnorderedAge, and cannot be compared with the store.
+func (f *Fact) hasExpired(storeVersion string) bool {
+	if IsNumber(storeVersion) {
+		// A fact without a version will get one from a later response.
+		if version := f.Version(); version == NoVersion || IsNumber(version) {
+			return false
+		}
 	}
-	l.wake()
+	return time.Since(f.writtenAt) > maxUnorderedAge
 }
 
 // Reset is for an API server that was restored from a backup. The facts may then describe writes
@@ -192,48 +213,72 @@ func (l *Ledger) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
+	// Add before removing. If Len were 0 for a moment, a concurrent read would trust the store.
 	unknown := &Fact{Claim: Unknown, writtenAt: time.Now()}
-	l.add(unknown, "")
-	for key := range l.facts {
-		l.removeIf(key, func(f *Fact) bool { return f != unknown })
-	}
-	l.wake()
+	l.addLocked(unknown, NoVersion)
+	l.removeFactsLocked(func(f *Fact) bool { return f != unknown })
+	l.wakeLocked()
 }
 
-// The caller of the following methods holds mu.
-
-// add records a fact, unless the store has reached its version already.
+// addLocked records a fact, unless the store has reached its version already.
 //
 // The order matters, because the writer races with the informer. The informer applies an event to
-// the store, and then may skip Event if Len is 0. The writer counts the fact here, and then
+// the store, and then may skip ObserveEvent if Len is 0. The writer counts the fact here, and then
 // looks at the store. So at least one of them sees what the other has done, and removes the fact.
 // In the opposite order, both could miss it, and the fact would stay until the next Prune.
-func (l *Ledger) add(f *Fact, version string) {
+func (l *Ledger) addLocked(f *Fact, version string) {
 	f.recordedAt = time.Now()
 	f.learnVersion(version)
-	l.facts[f.key] = append(l.facts[f.key], f)
+	if f.IsSingle() {
+		l.objectFacts[f.key] = append(l.objectFacts[f.key], f)
+	} else {
+		l.setFacts = append(l.setFacts, f)
+	}
 	l.count.Add(1)
 
 	if AtLeast(l.storeVersion(), version) {
-		l.remove(f)
-		l.wake()
+		l.removeLocked(f)
+		l.wakeLocked()
 	}
 }
 
-func (l *Ledger) remove(f *Fact) { l.removeIf(f.key, func(other *Fact) bool { return other == f }) }
-
-func (l *Ledger) removeIf(key string, matches func(*Fact) bool) {
-	oldLen := len(l.facts[key])
-	rest := slices.DeleteFunc(l.facts[key], matches)
-	if len(rest) == 0 {
-		delete(l.facts, key)
+// removeLocked removes f, if the ledger still has it.
+func (l *Ledger) removeLocked(f *Fact) {
+	isSame := func(other *Fact) bool { return other == f }
+	if f.IsSingle() {
+		l.removeObjectFactsLocked(f.key, isSame)
 	} else {
-		l.facts[key] = rest
+		l.removeSetFactsLocked(isSame)
 	}
-	l.count.Add(int32(len(rest) - oldLen))
 }
 
-func (l *Ledger) wake() {
+// removeFactsLocked removes all facts that match.
+func (l *Ledger) removeFactsLocked(matches func(*Fact) bool) {
+	l.removeSetFactsLocked(matches)
+	for key := range l.objectFacts {
+		l.removeObjectFactsLocked(key, matches)
+	}
+}
+
+func (l *Ledger) removeSetFactsLocked(matches func(*Fact) bool) {
+	before := len(l.setFacts)
+	l.setFacts = slices.DeleteFunc(l.setFacts, matches)
+	l.count.Add(int32(len(l.setFacts) - before))
+}
+
+func (l *Ledger) removeObjectFactsLocked(key string, matches func(*Fact) bool) {
+	before := len(l.objectFacts[key])
+	remaining := slices.DeleteFunc(l.objectFacts[key], matches)
+	if len(remaining) == 0 {
+		delete(l.objectFacts, key)
+	} else {
+		l.objectFacts[key] = remaining
+	}
+	l.count.Add(int32(len(remaining) - before))
+}
+
+// wakeLocked wakes the reads that wait on Changed.
+func (l *Ledger) wakeLocked() {
 	if l.changed != nil {
 		close(l.changed)
 		l.changed = nil

@@ -84,7 +84,7 @@ func (l *testLedger) write(s ownwrites.Selection, version string, left objectsBy
 
 // liveRead records a read from the server that began after all facts so far.
 func (l *testLedger) liveRead(s ownwrites.Selection, version string, found objectsByKey) *ownwrites.Fact {
-	return l.RecordList(found, version, l.Pending(s))
+	return l.RecordLiveRead(found, version, l.Pending(s))
 }
 
 // snapshot is a state of the store with at most one object, a/x. It implements ownwrites.Snapshot.
@@ -143,8 +143,8 @@ func TestSnapshotIsBehindOnlyIfItDisagrees(t *testing.T) {
 
 			ledger.RecordWrite(tc.fact, noVersion, ownwrites.Pending{})
 
-			expect.Equal(t, "facts that block a Get", len(ledger.Pending(selectX).Behind(store)), tc.wantBehind)
-			expect.Equal(t, "facts that block a List", len(ledger.Pending(everything).Behind(store)), tc.wantBehind)
+			expect.Equal(t, "facts that block a Get", len(ledger.Pending(selectX).TryRead(store)), tc.wantBehind)
+			expect.Equal(t, "facts that block a List", len(ledger.Pending(everything).TryRead(store)), tc.wantBehind)
 		})
 	}
 }
@@ -230,11 +230,11 @@ func TestWaitingReadFollowsReplacedFacts(t *testing.T) {
 	latest := ledger.liveRead(everything, "8", onlyXAt("8"))
 
 	expect.Equal(t, "facts", ledger.Len(), 1)
-	behind := waitingRead.Behind(snapshot{version: "4"})
+	behind := waitingRead.TryRead(snapshot{version: "4"})
 	if want := []*ownwrites.Fact{latest}; !slices.Equal(behind, want) {
 		t.Errorf("a store without the writes is behind %v, want only the latest read %v", behind, want)
 	}
-	behind = waitingRead.Behind(snapshot{version: "6", x: xAt("5")})
+	behind = waitingRead.TryRead(snapshot{version: "6", x: xAt("5")})
 	expect.Equal(t, "facts ahead of a store with the writes", len(behind), 0)
 }
 
@@ -249,9 +249,9 @@ func TestLiveReadServesOthersForAMinute(t *testing.T) {
 		type counts struct{ forX, forY, forLabel int }
 		countReusable := func() counts {
 			return counts{
-				forX:     len(ledger.Lists(selectX)),
-				forY:     len(ledger.Lists(selectY)),
-				forLabel: len(ledger.Lists(selectWeb)),
+				forX:     len(ledger.RecentLiveReads(selectX)),
+				forY:     len(ledger.RecentLiveReads(selectY)),
+				forLabel: len(ledger.RecentLiveReads(selectWeb)),
 			}
 		}
 
@@ -289,7 +289,7 @@ func TestEventRemovesWhatItConfirms(t *testing.T) {
 			ledger.RecordWrite(tc.fact, factVersion, ownwrites.Pending{})
 			ledger.storeVersion = tc.storeVersion
 
-			ledger.Event("a/x", tc.eventVersion)
+			ledger.ObserveEvent("a/x", tc.eventVersion)
 
 			expect.Equal(t, "facts left", ledger.Len(), tc.wantFacts)
 		})
@@ -351,13 +351,13 @@ func TestResetLeavesOneUnknownFact(t *testing.T) {
 
 	expect.Equal(t, "facts", ledger.Len(), 1)
 	unrelatedRead := ledger.Pending(ownwrites.One("b", "z"))
-	expect.Equal(t, "facts that block any read", len(unrelatedRead.Behind(snapshot{version: "9"})), 1)
+	expect.Equal(t, "facts that block any read", len(unrelatedRead.TryRead(snapshot{version: "9"})), 1)
 }
 
 func TestEveryWaitingReadIsWoken(t *testing.T) {
 	ledger := ledgerWithStoreAt("5")
 	changes := map[string]func(){
-		"event":           func() { ledger.Event("a/x", "5") },
+		"event":           func() { ledger.ObserveEvent("a/x", "5") },
 		"live read":       func() { ledger.liveRead(selectX, "6", nil) },
 		"confirmed write": func() { ledger.write(selectX, "5", nil) },
 		"Prune":           ledger.Prune,

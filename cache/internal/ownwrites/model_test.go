@@ -120,7 +120,7 @@ func (s *simulation) takeRandomStep() {
 	case s.storeVersion < s.serverVersion():
 		s.storeVersion++
 		s.tracef("the store reaches version %d", s.storeVersion)
-		s.schedule(func() { s.ledger.Event(name, noVersion) })
+		s.schedule(func() { s.ledger.ObserveEvent(name, noVersion) })
 	}
 }
 
@@ -186,16 +186,16 @@ func (s *simulation) beginRead(selection ownwrites.Selection) {
 	minVersions := maps.Clone(s.minVersions)
 	s.schedule(func() {
 		store := s.viewAt(s.storeVersion, selection)
-		if len(pending.Behind(store)) == 0 {
+		if len(pending.TryRead(store)) == 0 {
 			s.checkRead(store, minVersions, fromStore)
 			return
 		}
 
-		for _, list := range s.ledger.Lists(selection) {
+		for _, list := range s.ledger.RecentLiveReads(selection) {
 			version, _ := strconv.Atoi(list.Version()) // always a number here
 			listed := s.viewAt(version, list.Selection).Read()
 			earlier := view{version: version, objects: listed, selection: selection}
-			if len(pending.Behind(earlier)) == 0 {
+			if len(pending.TryRead(earlier)) == 0 {
 				s.checkRead(earlier, minVersions, fromEarlierList)
 				return
 			}
@@ -217,7 +217,7 @@ func (s *simulation) readFromServer(selection ownwrites.Selection, minVersions m
 		}
 
 		s.schedule(func() {
-			s.ledger.RecordList(objects, response.Version(), priorFacts)
+			s.ledger.RecordLiveRead(objects, response.Version(), priorFacts)
 			s.checkRead(response, minVersions, fromServer)
 		})
 	})
@@ -262,7 +262,7 @@ func (s *simulation) catchUpAndCheck() {
 	pending.LearnVersion(strconv.Itoa(s.storeVersion))
 	s.ledger.Prune()
 
-	if behind := pending.Behind(s.viewAt(s.storeVersion, everything)); len(behind) > 0 {
+	if behind := pending.TryRead(s.viewAt(s.storeVersion, everything)); len(behind) > 0 {
 		s.fatalf("an up-to-date store is behind %d facts, want 0", len(behind))
 	}
 	if s.ledger.Len() > 0 {

@@ -9,7 +9,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Pending holds the facts that concerned a selection when a read or write began.
+// A Fact is what a response has told the process about the API server, such as "at resourceVersion
+// 100, the object a existed". A read must not return anything older. This file decides whether a
+// snapshot, which is usually the informer's store, is good enough for one read.
+//
+// A snapshot that has reached a fact's version confirms the fact. An older snapshot will do too,
+// unless the difference would show in the result. It can show in two ways:
+//
+//   - The result lacks an object that was created or updated.
+//   - The result has an object that has since been updated or deleted.
+
+// Pending holds the facts that concerned a selection when a read or write began. Later facts are
+// not added, so a stream of writes cannot keep a read waiting.
 type Pending struct {
 	selection Selection
 	facts     []*Fact
@@ -19,43 +30,45 @@ type Pending struct {
 // The store keeps getting events, so a later call of a method may see a newer state than an earlier
 // call, but never an older one.
 type Snapshot interface {
-	// Version returns the resourceVersion that the snapshot has reached, or "" if that is unknown.
+	// Version returns the resourceVersion that the snapshot has reached, or NoVersion.
 	Version() string
 	// Get returns the object under a key, or nil.
 	Get(key string) metav1.Object
-	// Read performs the read, and returns its objects by key.
+	// Read performs the read, and returns its objects by key. The snapshot also keeps the result
+	// for the caller of [Pending.TryRead].
 	Read() map[string]metav1.Object
 	// MaySelect reports whether the read may return obj, an object of a fact. If in doubt, it
 	// returns true.
 	MaySelect(key string, obj Object) bool
 }
 
+// addRelevant adds those of the facts that concern p's selection.
+func (p *Pending) addRelevant(facts []*Fact) {
+	for _, f := range facts {
+		if f.Claim == MaybeCreated && p.selection.IsSingle() {
+			continue // nobody knows the name of that object, so no Get can ask for it
+		}
+		if f.overlaps(p.selection) {
+			p.facts = append(p.facts, f)
+		}
+	}
+}
+
 // IsEmpty reports whether there are no facts, so that the store is good enough.
 func (p Pending) IsEmpty() bool { return len(p.facts) == 0 }
 
-// Behind returns facts that a read of the snapshot would contradict. It may stop early, and return
-// only some of them. If it returns none, it has called the snapshot's Read exactly once, and the
-// caller may use the result of that call.
-//
-// A read can be wrong in two ways, and Behind checks one after the other. The result may lack an
-// object that was written. Or the result may have an object that has been changed or deleted since.
-func (p Pending) Behind(s Snapshot) []*Fact {
+// TryRead attempts the read on a snapshot. If the snapshot is too old, it returns at least one of
+// the facts that the snapshot is behind. Otherwise it returns none, and has called the snapshot's
+// Read exactly once. The caller may then use the result of that call.
+func (p Pending) TryRead(s Snapshot) (behind []*Fact) {
 	// The store may move on during this call. Since the version is taken first, every object that
 	// is read later is at least that new.
 	version := s.Version()
+	unconfirmed := p.unconfirmedAt(version)
 
-	// First, look for written objects that the snapshot lacks.
-	var unconfirmed, behind []*Fact
-	var last *Fact
-	for _, f := range p.facts {
-		f = f.unconfirmedAt(version)
-		// Skip duplicates too: one live read often replaces many facts, but needs only one check.
-		if f == nil || f == last || f.key == "" && slices.Contains(unconfirmed, f) {
-			continue
-		}
-
-		unconfirmed, last = append(unconfirmed, f), f
-		if !f.IsKnown() || p.lacks(s, version, f) {
+	// Look for missing objects first, because that needs no read.
+	for _, f := range unconfirmed {
+		if p.mayMissObjectOf(f, s, version) {
 			behind = append(behind, f)
 		}
 	}
@@ -63,40 +76,70 @@ func (p Pending) Behind(s Snapshot) []*Fact {
 		return behind
 	}
 
-	// Second, look for outdated objects in the result. A deleted object matters only if the read
-	// would return it. A large cleanup leaves thousands of such facts, so compare them with the
-	// result, which is usually small, instead of with the store.
-	found := s.Read()
-	return slices.DeleteFunc(unconfirmed, func(f *Fact) bool { return !contradicts(found, version, f) })
+	// An outdated object matters only if the read returns it. A large cleanup leaves thousands of
+	// facts, so compare them with the result, which is usually small, instead of with the snapshot.
+	result := s.Read()
+	return slices.DeleteFunc(unconfirmed, func(f *Fact) bool { return f.allowsResult(result, version) })
 }
 
-// lacks reports whether the snapshot lacks an object of the fact that the read may have to return.
-func (p Pending) lacks(s Snapshot, version string, f *Fact) bool {
-	if key := p.selection.key; key != "" { // the read is a Get
+// unconfirmedAt returns the facts that a snapshot of the given version has not reached. If a read
+// from the API server has replaced a fact in the meantime, its result takes that fact's place.
+func (p Pending) unconfirmedAt(version string) []*Fact {
+	var unconfirmed []*Fact
+	for _, original := range p.facts {
+		current := original.unconfirmedAt(version)
+		if current != nil && !isRepeat(current, unconfirmed) {
+			unconfirmed = append(unconfirmed, current)
+		}
+	}
+	return unconfirmed
+}
+
+// isRepeat reports whether f has been collected already. That happens when one read from the API
+// server has replaced several facts.
+func isRepeat(f *Fact, collected []*Fact) bool {
+	if len(collected) > 0 && collected[len(collected)-1] == f {
+		return true
+	}
+
+	// The facts about one object are adjacent, so only a fact about a set needs a search.
+	return !f.IsSingle() && slices.Contains(collected, f)
+}
+
+// mayMissObjectOf reports whether the snapshot lacks an object of f that the read may have to return.
+func (p Pending) mayMissObjectOf(f *Fact, s Snapshot, version string) bool {
+	if !f.IsKnown() {
+		return true // the write may have done anything
+	}
+
+	if p.selection.IsSingle() {
+		key := p.selection.key
 		return f.Objects[key] != nil && !f.agrees(key, s.Get(key), version)
 	}
 
 	for key, obj := range f.Objects {
-		if !f.agrees(key, s.Get(key), version) && s.MaySelect(key, obj) {
+		differs := !f.agrees(key, s.Get(key), version)
+		if differs && s.MaySelect(key, obj) {
 			return true
 		}
 	}
 	return false
 }
 
-// contradicts reports whether a result has an object that was changed or deleted according to the
-// fact.
-func contradicts(found map[string]metav1.Object, version string, f *Fact) bool {
-	if f.key != "" {
-		return found[f.key] != nil && !f.agrees(f.key, found[f.key], version)
+// allowsResult reports whether every object in result agrees with f. version is that of the
+// snapshot from which the result was read.
+func (f *Fact) allowsResult(result map[string]metav1.Object, version string) bool {
+	if f.IsSingle() {
+		obj := result[f.key]
+		return obj == nil || f.agrees(f.key, obj, version)
 	}
 
-	for key, obj := range found {
+	for key, obj := range result {
 		if !f.agrees(key, obj, version) {
-			return true
+			return false
 		}
 	}
-	return false
+	return true
 }
 
 // Newest returns the newest of the given version and those of the facts. A server whose latest
@@ -112,7 +155,7 @@ func (p Pending) Newest(version string) string {
 
 // LacksVersions reports whether a fact has no version, so that the store cannot reach it.
 func (p Pending) LacksVersions() bool {
-	return slices.ContainsFunc(p.facts, func(f *Fact) bool { return f.Version() == "" })
+	return slices.ContainsFunc(p.facts, func(f *Fact) bool { return f.Version() == NoVersion })
 }
 
 // LearnVersion gives a version to the facts that have none, such as those of deletions. The server

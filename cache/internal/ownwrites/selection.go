@@ -40,6 +40,9 @@ func OfKey(key string) Selection {
 // Key returns the store's key for a selection that [One] made, and "" for all others.
 func (s Selection) Key() string { return s.key }
 
+// IsSingle reports whether [One] made the selection. Any other selection is a set of objects.
+func (s Selection) IsSingle() bool { return s.key != "" }
+
 // overlaps reports whether an object can be in both selections at some time. Labels can change, so
 // they do not count.
 func (s Selection) overlaps(other Selection) bool {
@@ -50,13 +53,20 @@ func (s Selection) overlaps(other Selection) bool {
 // covers reports whether s is certain to include every object of other. Label selectors are
 // compared only by their text.
 func (s Selection) covers(other Selection) bool {
-	return s.hasName(other.Namespace, other.Name) &&
-		(s.Labels == nil || other.Labels != nil && s.Labels.String() == other.Labels.String())
+	if !s.hasName(other.Namespace, other.Name) {
+		return false
+	}
+	if s.Labels == nil {
+		return true
+	}
+	return other.Labels != nil && s.Labels.String() == other.Labels.String()
 }
 
 // hasName reports whether s admits the namespace and name, regardless of labels.
 func (s Selection) hasName(namespace, name string) bool {
-	return (s.Namespace == "" || s.Namespace == namespace) && (s.Name == "" || s.Name == name)
+	admitsNamespace := s.Namespace == "" || s.Namespace == namespace
+	admitsName := s.Name == "" || s.Name == name
+	return admitsNamespace && admitsName
 }
 
 // has reports whether s selects obj.

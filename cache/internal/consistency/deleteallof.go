@@ -1,0 +1,86 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package consistency
+
+import (
+	"net/http"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/utils/ptr"
+
+	"github.com/wherry-dev/wherry/cache/internal/listwatch"
+	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
+)
+
+// A DeleteAllOf is the one write that changes many objects. If it succeeds, its response lists them
+// as they were before the deletion, and each gets a fact that later reads must agree with. If it
+// fails, it may still have deleted some, so a single fact puts all of them in doubt.
+
+// recordDeleteAllOf records the facts about a DeleteAllOf.
+func (w *ownWrite) recordDeleteAllOf() {
+	objects, ok := w.deletedObjects()
+	if !ok {
+		w.recordWithoutVersion(w.unknownDeletions())
+		return
+	}
+	for n := range objects {
+		w.recordDeletionOf(&objects[n])
+	}
+}
+
+// deletedObjects returns the objects in the response. ok is false if the response is no list.
+func (w *ownWrite) deletedObjects() (objects []metav1.PartialObjectMetadata, ok bool) {
+	if w.outcome.Err != nil {
+		return nil, false
+	}
+
+	var response metav1.PartialObjectMetadataList
+	if err := utiljson.Unmarshal(w.outcome.Body, &response); err != nil {
+		return nil, false
+	}
+	return response.Items, strings.HasSuffix(response.Kind, "List")
+}
+
+// recordDeletionOf records the fact about one object of the response.
+func (w *ownWrite) recordDeletionOf(obj *metav1.PartialObjectMetadata) {
+	selection := ownwrites.One(obj.Namespace, obj.Name)
+	if w.visibility(obj) == listwatch.Hidden {
+		// Even if the object is still terminating, the cache's selectors keep it out of the store.
+		w.recordWithoutVersion(goneFact(selection))
+		return
+	}
+
+	fact := &ownwrites.Fact{
+		Selection: selection,
+		Objects:   map[string]ownwrites.Object{selection.Key(): w.summarize(obj)},
+		Unclear:   true, // another client may create the object again
+	}
+	waitedForFinalizers := ownwrites.Lingers(obj) && ptr.Deref(obj.DeletionGracePeriodSeconds, 0) == 0
+	if waitedForFinalizers {
+		// The object was already terminating, so the request has left it as the response shows it.
+		fact.Claim = ownwrites.Written
+		w.recordAt(fact, obj.ResourceVersion)
+		return
+	}
+	fact.Claim = ownwrites.Deleting
+	w.recordWithoutVersion(fact)
+}
+
+// unknownDeletions returns the fact for a DeleteAllOf that may have deleted any number of the
+// objects that it selects.
+func (w *ownWrite) unknownDeletions() *ownwrites.Fact {
+	selection := ownwrites.Selection{Namespace: w.request.Namespace}
+
+	// A request that the server rejects may recur in every reconcile, so its fact must be cheap to
+	// check. Narrow the fact to the request's label selector. The price is that it misses an object
+	// to which another client gave those labels just before.
+	answered := w.outcome.StatusCode != 0 && w.outcome.StatusCode != http.StatusGatewayTimeout
+	hasSelector := w.request.List != nil && w.request.List.LabelSelector != nil
+	if answered && hasSelector && !w.reader.source.Status().ChangesLabels {
+		selection.Labels = ownwrites.ValidLabels(w.request.List.LabelSelector)
+	}
+	return factAboutSet(selection, ownwrites.Unknown)
+}
