@@ -4,7 +4,6 @@
 package cache
 
 import (
-	"fmt"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,6 +18,10 @@ import (
 // with a watch of its own. A controller may receive an event from one of them, and then read
 // another that is still behind. It would reconcile the old object, and never run again. To prevent
 // that, a handler holds back each event until the other forms and versions have received it too.
+//
+// The informer that has delivered the event is called the origin. The informers of the other forms
+// and versions are its peers. Only handlers wait, and they wait for a peer's store. A store never
+// waits for a handler, so two forms cannot block each other.
 
 const (
 	// maxHold is the longest time for which an event is held back.
@@ -31,65 +34,83 @@ const (
 	holdRecheck = 100 * time.Millisecond
 )
 
-// linkForms updates otherForms for each cached form and version of groupKind. Only those that
-// answer reads are worth waiting for. The caller must hold mu.
+// linkForms tells each cached form and version of groupKind which others its handlers must wait
+// for. The caller must hold c.mu.
 func (c *informerCache) linkForms(groupKind schema.GroupKind) {
-	for _, k := range c.kinds {
-		if k.gvk.GroupKind() != groupKind || c.informers.config.NewInformer != nil {
-			continue // a user's informer may leave out any event, so nothing waits for it
-		}
+	if c.informers.config.NewInformer != nil {
+		return // a user's informer may leave out any event, so nothing waits for it
+	}
 
-		var others []*kind
-		for _, other := range c.kinds {
-			if other != k && !other.forLiveReads && other.gvk.GroupKind() == groupKind {
-				others = append(others, other)
-			}
+	for _, k := range c.kinds {
+		if k.gvk.GroupKind() == groupKind {
+			others := c.otherFormsOf(k)
+			k.otherForms.Store(&others)
 		}
-		k.otherForms.Store(&others)
 	}
 }
 
-// hold blocks until the kind's other forms and versions have received event, or a time limit is
-// reached. Stores never wait for handlers, so two forms cannot block each other.
+// otherFormsOf returns the other forms and versions of k that a reconcile can read.
+func (c *informerCache) otherFormsOf(k *kind) (others []*kind) {
+	for _, other := range c.kinds {
+		answersReads := !other.forLiveReads
+		if other != k && answersReads && other.gvk.GroupKind() == k.gvk.GroupKind() {
+			others = append(others, other)
+		}
+	}
+	return others
+}
+
+// A peer is an informer of another form or version, for which a handler may have to wait.
+type peer struct {
+	*informer
+	kind *kind // the form and version to which the informer belongs
+}
+
+// hold blocks until all peers have received event, or a time limit is reached.
 func (h *handler) hold(event any, isInInitialList bool) {
-	// A DeletedFinalStateUnknown is not an object, and has no resourceVersion to wait for.
-	// TrackReads need not wait either, because it watches the very form that was read.
+	if h.tracksReads {
+		return // TrackReads watches the very form that was read
+	}
 	obj, isObject := event.(metav1.Object)
-	others := h.of.kind.otherForms.Load()
-	if others == nil || !isObject || h.tracksReads {
+	if !isObject {
+		return // a DeletedFinalStateUnknown has no resourceVersion to wait for
+	}
+	otherForms := h.originKind().otherForms.Load()
+	if otherForms == nil {
 		return
 	}
 
-	for _, k := range *others {
+	for _, k := range *otherForms {
 		// Ignore a missing informer. If it is created later, it lists the latest state.
 		informers, _ := k.informersFor(obj.GetNamespace())
-		for _, other := range informers {
-			h.waitFor(k, other, obj, isInInitialList)
+		for _, i := range informers {
+			h.waitFor(peer{informer: i, kind: k}, obj, isInInitialList)
 		}
 	}
 }
 
-// waitFor waits until other, an informer of k, no longer expects the event for obj, or until the
-// time limit is reached.
-func (h *handler) waitFor(k *kind, other *informer, obj metav1.Object, isInInitialList bool) {
+func (h *handler) originKind() *kind { return h.of.kind }
+
+// waitFor blocks while p expects the event for obj, up to the time limit.
+func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
+	origin := h.from
 	for {
 		// Take the channel before the check, so that no event in between is missed.
-		nextEvent := other.consistent.NextEvent()
-		if !other.expects(obj, h.from) {
+		nextEvent := p.consistent.NextEvent()
+		if !p.expects(obj, origin) {
 			return
 		}
 
-		waited := time.Since(h.arrivalOf(obj.GetResourceVersion()))
+		h.arrivals.record(origin.store.Version())
+		waited := time.Since(h.arrivals.advanceTo(obj.GetResourceVersion()))
+		stopped := p.kind.isStopped() || h.originKind().isStopped() || isClosed(h.removed)
 		switch {
-		case k.isStopped(), h.of.kind.isStopped(), isClosed(h.removed), isInInitialList && waited >= maxInitialHold:
+		case stopped:
+			return
+		case isInInitialList && waited >= maxInitialHold:
 			return
 		case waited >= maxHold:
-			// Give up, and do not wait for this informer again until it has made progress.
-			other.stuckAt.Store(new(other.source.Version()))
-			k.lateLog.Do(func() {
-				other.log.Info("One of two informers for the same kind is far behind, so reconciles may miss changes",
-					"form", k.formName(), "advice", "watch and read the kind with the same Go type and API version")
-			})
+			p.markStuck()
 			return
 		}
 
@@ -100,53 +121,95 @@ func (h *handler) waitFor(k *kind, other *informer, obj metav1.Object, isInIniti
 	}
 }
 
-// An arrival records when a handler first saw that its store had reached a resourceVersion.
+// expects reports whether p has yet to receive the event for obj, and is likely to receive it.
+func (p peer) expects(obj metav1.Object, origin *informer) bool {
+	peerVersion, eventVersion := p.source.Version(), obj.GetResourceVersion()
+	if ownwrites.AtLeast(peerVersion, eventVersion) {
+		return false // it has the event already
+	}
+	if !ownwrites.IsNumber(eventVersion) || !ownwrites.IsNumber(origin.store.Version()) {
+		return false // without ordered versions, nobody could tell when to stop waiting
+	}
+	if p.isStuckAt(peerVersion) || p.hasLostItsWatch() {
+		return false
+	}
+
+	if peerVersion == ownwrites.NoVersion {
+		return true // a list is still running, and may bring the old object
+	}
+	hasOldObject := p.store.Get(store.KeyOf(obj)) != nil
+	return hasOldObject || p.wouldSelect(obj, origin)
+}
+
+// wouldSelect reports whether p's selectors are certain to admit obj, which origin has delivered.
+func (p peer) wouldSelect(obj metav1.Object, origin *informer) bool {
+	if p.scope.HasSameSelectors(&origin.scope) {
+		return true
+	}
+	if origin.source.Status().ChangesLabels {
+		return false // after the origin's transform, obj lacks the labels that the server sees
+	}
+
+	const sameAPIVersion = false // obj may have other fields than the peer's objects
+	return p.scope.Visibility(obj, sameAPIVersion) == listwatch.Selected
+}
+
+// hasLostItsWatch reports whether p's namespace is no longer cached, or the server refuses p.
+func (p peer) hasLostItsWatch() bool {
+	status := p.source.Status()
+	if isClosed(p.left) {
+		return true
+	}
+	return listwatch.IsRefusal(status.Err) && !status.Watching
+}
+
+// markStuck keeps all handlers from waiting for p again until it has made progress.
+func (p peer) markStuck() {
+	p.stuckAt.Store(new(p.source.Version()))
+	p.kind.lateLog.Do(func() {
+		p.log.Info("One of two informers for the same kind is far behind, so reconciles may miss changes",
+			"form", p.kind.formName(), "advice", "watch and read the kind with the same Go type and API version")
+	})
+}
+
+// isStuckAt reports whether p had the given version when a handler last gave up waiting for it.
+func (p peer) isStuckAt(version string) bool {
+	stuckAt := p.stuckAt.Load()
+	return stuckAt != nil && *stuckAt == version
+}
+
+// An arrivalLog estimates when the origin's store received each event. The time limit counts from
+// then, and not from the event's turn in the handler's queue. Otherwise the waits of queued events
+// would add up.
+type arrivalLog struct {
+	entries []arrival // oldest first
+}
+
+// An arrival says when a handler first saw that the origin's store had reached a resourceVersion.
 type arrival struct {
 	version string
 	at      time.Time
 }
 
-// arrivalOf estimates when the handler's store received the event with the given version. The time
-// limit counts from then, because otherwise the waits of queued events would add up.
-func (h *handler) arrivalOf(version string) time.Time {
-	// Record the store's current version. Start over if it has gone backwards, as it does after the
-	// server was restored from a backup.
-	now := arrival{h.store.Version(), time.Now()}
-	if n := len(h.arrivals); n == 0 || ownwrites.Older(now.version, h.arrivals[n-1].version) {
-		h.arrivals = []arrival{now}
-	} else if now.version != h.arrivals[n-1].version {
-		h.arrivals = append(h.arrivals, now)
+// record notes the version that the origin's store has now.
+func (l *arrivalLog) record(storeVersion string) {
+	if len(l.entries) > 0 {
+		previous := l.entries[len(l.entries)-1].version
+		if storeVersion == previous {
+			return
+		}
+		if ownwrites.Older(storeVersion, previous) {
+			l.entries = nil // the server was restored from a backup, so start over
+		}
 	}
-
-	// Find the first arrival that includes the event, and drop the older ones.
-	for len(h.arrivals) > 1 && !ownwrites.AtLeast(h.arrivals[0].version, version) {
-		h.arrivals = h.arrivals[1:]
-	}
-	return h.arrivals[0].at
+	l.entries = append(l.entries, arrival{version: storeVersion, at: time.Now()})
 }
 
-// expects reports whether i has yet to receive the event for obj that origin has delivered, and is
-// likely to receive it.
-func (i *informer) expects(obj metav1.Object, origin *informer) bool {
-	storeVersion, version := i.source.Version(), obj.GetResourceVersion()
-	if ownwrites.AtLeast(storeVersion, version) || !ownwrites.IsNumber(version) || !ownwrites.IsNumber(origin.store.Version()) {
-		return false
+// advanceTo drops the entries from before an event, and returns when that event arrived. It must be
+// called after record.
+func (l *arrivalLog) advanceTo(eventVersion string) time.Time {
+	for len(l.entries) > 1 && !ownwrites.AtLeast(l.entries[0].version, eventVersion) {
+		l.entries = l.entries[1:]
 	}
-
-	// Nothing is expected of an informer that is stuck, has lost its namespace, or is refused by
-	// the server.
-	status, stuckAt := i.source.Status(), i.stuckAt.Load()
-	switch {
-	case stuckAt != nil && *stuckAt == storeVersion, isClosed(i.left), listwatch.IsRefusal(status.Err) && !status.Watching:
-		return false
-	case storeVersion == "", i.store.Get(store.KeyOf(obj)) != nil:
-		// The store has the old object, or may get it from a list that is still running.
-		return true
-	}
-
-	// The object is new to this store, so it arrives only if it matches the informer's selectors.
-	// Those cannot be evaluated on obj if the transform of origin changes labels.
-	sameSelectors := fmt.Sprint(i.scope.Label, i.scope.Field, i.scope.Shard) ==
-		fmt.Sprint(origin.scope.Label, origin.scope.Field, origin.scope.Shard)
-	return sameSelectors || !origin.source.Status().ChangesLabels && i.scope.Visibility(obj, false) == listwatch.Selected
+	return l.entries[0].at
 }

@@ -104,7 +104,7 @@ type handler struct {
 	// lastSeen has, for each unreadable object, the stored one that the user got before, or nil.
 	lastSeen map[string]any
 	from     *informer
-	arrivals []arrival
+	arrivals arrivalLog
 }
 
 // handled releases the objects of an event.

@@ -29,7 +29,8 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	}
 
 	informers, err := k.informersToRead(ctx, namespace)
-	mayLackNamespace := errors.Is(err, errNotSelected) || err == nil && namespace == AllNamespaces
+	readsAllSelected := err == nil && namespace == AllNamespaces
+	mayLackNamespace := errors.Is(err, errNotSelected) || readsAllSelected
 	if !mayLackNamespace {
 		return informers, err
 	}
