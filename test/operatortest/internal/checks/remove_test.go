@@ -100,7 +100,9 @@ func TestDenialWithNotFound(t *testing.T) {
 	lacksSecret := func(matches siteFilter, deniedVerb string) webhook {
 		return func(_ *scriptedOperator, verb string, s *site) error {
 			if verb == deniedVerb && matches(s) {
-				return apierrors.NewNotFound(schema.GroupResource{Resource: "secrets"}, "backup")
+				err := apierrors.NewNotFound(schema.GroupResource{Resource: "secrets"}, "backup")
+				err.ErrStatus.Message = `admission webhook "site.example.com" denied the request: ` + err.Error()
+				return err
 			}
 			return nil
 		}
