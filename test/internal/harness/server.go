@@ -15,6 +15,15 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
+// Wherry's tests delete objects, so a variable in the shell must not lead them to the user's cluster.
+// Removing it here also covers the tests that start an Environment themselves. A test of the
+// variable can still call t.Setenv.
+func init() {
+	if err := os.Unsetenv("USE_EXISTING_CLUSTER"); err != nil {
+		panic(err)
+	}
+}
+
 // StartLimit is the time in which a server must be ready.
 const StartLimit = 2 * time.Minute
 
