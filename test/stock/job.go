@@ -72,8 +72,7 @@ func (j job) run(ctx context.Context) result {
 func (j job) skipPattern() string {
 	var skip []string
 	for _, o := range j.omissions(j.minor) {
-		// Anchor each level of the name: TestA/b becomes ^TestA$/^b$.
-		skip = append(skip, "^"+strings.ReplaceAll(regexp.QuoteMeta(o.name), "/", "$/^")+"$")
+		skip = append(skip, failure.Pattern(o.name))
 	}
 	return strings.Join(skip, "|")
 }
@@ -97,6 +96,24 @@ func (r result) print() {
 	for _, o := range r.omissions(r.minor) {
 		fmt.Printf("    skipped: %s: %s\n", o.name, o.reason)
 	}
+}
+
+// countPassed returns the number of passed tests. It is zero if they are only the parents of
+// subtests that were skipped or do not exist.
+func (r result) countPassed() int {
+	passed, skipped := r.testsWith("PASS"), r.testsWith("SKIP")
+	if failure.OnlySkipped(passed, skipped) || strings.Contains(r.output, "testing: warning: no tests to run") {
+		return 0
+	}
+	return len(passed)
+}
+
+// testsWith returns the names of the tests that have ended with this verdict.
+func (r result) testsWith(verdict string) (names []string) {
+	for _, match := range regexp.MustCompile("--- "+verdict+`: (\S+)`).FindAllStringSubmatch(r.output, -1) {
+		names = append(names, match[1])
+	}
+	return names
 }
 
 // failures returns the failed tests of a failed job.
@@ -143,7 +160,7 @@ func runJobs(ctx context.Context, jobs []job) (passed int, failures []failure.Fa
 		case r := <-results:
 			ended++
 			r.print()
-			passed += strings.Count(r.output, "--- PASS")
+			passed += r.countPassed()
 			if r.err != nil {
 				failures = append(failures, r.failures(ctx)...)
 			}

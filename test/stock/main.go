@@ -91,7 +91,7 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 	case len(failures) > 0:
 		return errors.New(strings.TrimSpace(failure.Summary(failures)))
 	case passed == 0:
-		return fmt.Errorf("no test for a stock server matches %q", pattern)
+		return fmt.Errorf("no test for a stock server matches %q, or each one was skipped", pattern)
 	}
 	return nil
 }

@@ -176,3 +176,20 @@ func TestOmissionsDependOnTheVersion(t *testing.T) {
 		}
 	}
 }
+
+// A test that passes only as the parent of the selected subtest must not make the run succeed.
+func TestParentsAloneDoNotCount(t *testing.T) {
+	const parent = "--- PASS: TestA (0.00s)\n"
+	for name, tc := range map[string]struct {
+		output string
+		want   int
+	}{
+		"passed subtest":   {output: parent + "    --- PASS: TestA/b (0.00s)\n", want: 2},
+		"skipped subtest":  {output: parent + "    --- SKIP: TestA/b (0.00s)\n", want: 0},
+		"misspelt subtest": {output: parent + "testing: warning: no tests to run\n", want: 0},
+	} {
+		if got := (result{output: tc.output}).countPassed(); got != tc.want {
+			t.Errorf("%s: got %d passed tests, want %d", name, got, tc.want)
+		}
+	}
+}

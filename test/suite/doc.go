@@ -3,7 +3,8 @@
 
 // Command suite runs the tests of all modules, several packages at once. It prints the output of go test, and the name of a running
 // test if there is no output for some time; in a terminal, that is one line that is updated. At the end, it prints the times of each
-// job, and for each failed test its reason and the command to run it alone.
+// job, the number of skipped tests for each reason, and for each failed test its reason and the command to run it alone.
+// The short form prints the times only with -times. With -flags=-v, the suite prints the times and the output of each test.
 //
 //	suite                      the short form of the tests, as in make test
 //	suite -gate                what .ci/run adds to that, as in make test-gate
@@ -14,7 +15,8 @@
 //	suite [-long | -all] [-run TEST] PACKAGE...
 //	                           only these packages, such as ./cache
 //
-// It builds the API server only if a selected package imports envtest. It fails if no test is selected.
+// It builds the API server only if a selected package imports envtest. It fails if no test is selected, or if -run selects
+// only skipped tests.
 // With -n, it prints the plan and runs nothing. The table in table.go says how each package is tested.
 //
 // The short form leaves out a package that has passed before with the same code, files, settings and API server. A package whose

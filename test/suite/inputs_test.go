@@ -60,8 +60,8 @@ func TestResultsAreReused(t *testing.T) {
 		var out strings.Builder
 		r := newReport(&out, false)
 		must(t, (&pool{root: dir, report: r}).run(t.Context(), jobs))
-		if r.passed != 2 {
-			t.Errorf("%d tests passed, want 2:\n%s", r.passed, &out)
+		if len(r.passed) != 2 {
+			t.Errorf("%d tests passed, want 2:\n%s", len(r.passed), &out)
 		}
 		return r.cached
 	}

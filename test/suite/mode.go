@@ -19,6 +19,7 @@ type mode struct {
 	race         func(group) bool // whether a group runs with the race detector
 	all          bool             // run without -short
 	reuse        bool             // use cached results outside the root module too; see setInputs
+	omitTimes    bool             // leave out the table of times, except with -v
 	vet          string           // the value of go test -vet
 	announcement string           // what a whole run does and how long it takes
 }
@@ -34,10 +35,11 @@ var (
 	shortMode = mode{
 		target: "test", groups: table, timeout: "20m",
 
-		runs:  func(g group) bool { return g.in&inTest != 0 },
-		race:  noGroups,
-		reuse: true,
-		vet:   "off",
+		runs:      func(g group) bool { return g.in&inTest != 0 },
+		race:      noGroups,
+		reuse:     true,
+		omitTimes: true,
+		vet:       "off",
 
 		announcement: "Running the short tests that have not passed since the last change; make test-all runs everything.",
 	}

@@ -35,26 +35,31 @@ type testID struct {
 	Package, Test string
 }
 
+// fullName returns the name of a test after that of its package.
+func (id testID) fullName() string { return id.Package + " " + id.Test }
+
 // report prints the output of go test as without -json, and collects the failures.
 type report struct {
-	out      io.Writer
-	stderr   io.Writer     // for go test itself
-	silence  time.Duration // the time without output after which the suite prints what is running
-	printed  time.Time     // the time of the last output
-	all      bool
-	root     string                     // of the repository
-	command  string                     // the make command of this run
-	events   map[testID][]failure.Event // of packages that are still running
-	builds   map[testID]string          // what the compiler has said about a package
-	output   map[testID][]string        // of tests that are still running
-	running  map[testID]time.Time       // start times
-	failures []failure.Failure
-	failed   map[*job]bool
-	outcomes []outcome
-	cached   int // packages whose earlier result was reused
-	tested   int // packages that have passed with at least one test
-	passed   int
-	skipped  int
+	out         io.Writer
+	stderr      io.Writer     // for go test itself
+	silence     time.Duration // the time without output after which the suite prints what is running
+	printed     time.Time     // the time of the last output
+	all         bool
+	root        string                     // of the repository
+	command     string                     // the make command of this run
+	events      map[testID][]failure.Event // of packages that are still running
+	builds      map[testID]string          // what the compiler has said about a package
+	output      map[testID][]string        // of tests that are still running
+	running     map[testID]time.Time       // start times
+	failures    []failure.Failure
+	failed      map[*job]bool
+	outcomes    []outcome
+	cached      int      // packages whose earlier result was reused
+	tested      int      // packages that have passed with at least one test
+	passed      []string // the full names of tests
+	skipped     []string
+	skipReasons map[string]int // how many tests were skipped for each, unless they were printed
+	omitTimes   bool           // leave out the table of times
 }
 
 func newReport(out io.Writer, all bool) *report {
@@ -62,6 +67,7 @@ func newReport(out io.Writer, all bool) *report {
 		out: out, stderr: os.Stderr, silence: 10 * time.Second, printed: time.Now(), all: all, command: shortMode.command(""),
 		events: map[testID][]failure.Event{}, builds: map[testID]string{},
 		output: map[testID][]string{}, running: map[testID]time.Time{}, failed: map[*job]bool{},
+		skipReasons: map[string]int{},
 	}
 }
 
@@ -102,13 +108,12 @@ func (r *report) end(id testID, result string) {
 		r.endPackage(id)
 	case id.Test == "":
 	case result == "pass":
-		r.passed++
-		if slices.Contains(id.job.testFlags, "-v") {
+		r.passed = append(r.passed, id.fullName())
+		if id.job.isVerbose() {
 			r.printOutput(id)
 		}
 	case result == "skip":
-		r.skipped++
-		r.printOutput(id)
+		r.addSkip(id)
 	default:
 		r.printOutput(id)
 	}
@@ -193,8 +198,11 @@ func (r *report) printTimes() {
 
 // summarize prints the result of the whole run, with the failures at the end.
 func (r *report) summarize(took time.Duration) {
-	r.printTimes()
-	r.printf("\n%d tests and cases passed, %d skipped, in %s.\n", r.passed, r.skipped, took.Round(time.Second))
+	if !r.omitTimes {
+		r.printTimes()
+	}
+	r.printSkips()
+	r.printf("\n%d tests and cases passed, %d skipped, in %s.\n", len(r.passed), len(r.skipped), took.Round(time.Second))
 	if r.cached > 0 {
 		r.printf("Packages that were unchanged since they last passed: %d. To run them again: go clean -testcache\n", r.cached)
 	}

@@ -25,6 +25,9 @@ type step struct {
 	testFlags []string
 }
 
+// isVerbose reports whether the user has asked for the output of all tests.
+func (s step) isVerbose() bool { return slices.Contains(s.testFlags, "-v") }
+
 // folder returns the folder of a package for make test, relative to the root of the repository. Folders follow the import paths,
 // except for those of controller-runtime.
 func (s step) folder(pkg string) string {

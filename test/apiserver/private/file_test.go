@@ -118,9 +118,11 @@ func TestDirRefuses(t *testing.T) {
 		t.Run("read-only directory", func(t *testing.T) { t.Skip("root can write anywhere: run this as another user") })
 	}
 	for path, want := range cases {
-		err := private.Dir(path)
-		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
-			t.Errorf("%s: %v; want an error with the path and %q", path, err, want)
-		}
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			err := private.Dir(path)
+			if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
+				t.Errorf("%s: %v; want an error with the path and %q", path, err, want)
+			}
+		})
 	}
 }

@@ -8,7 +8,6 @@ package failure
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -69,7 +68,7 @@ func (f Failure) repetition() string {
 	if f.Test == "" {
 		return command
 	}
-	return command + " RUN=" + Quote("^"+strings.ReplaceAll(regexp.QuoteMeta(f.Test), "/", "$/^")+"$")
+	return command + " RUN=" + Quote(Pattern(f.Test))
 }
 
 // Quote makes text one word for a shell.
