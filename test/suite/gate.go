@@ -8,8 +8,8 @@ import "strings"
 // gate lists the tests that the presubmit script .ci/run adds to make test. Each of these packages
 // is also in table.
 //
-// Measure before you add a group: with empty caches, all of .ci/run may use at most 4.5 times the
-// CPU time of building the API server.
+// Measure before you add a group: with empty caches, all of .ci/run may use at most six times the
+// CPU time of building the API server. test/README.md has the measured times.
 var gate = []group{
 	// These two groups must stay, whatever they cost.
 	{
@@ -70,6 +70,15 @@ var gate = []group{
 		name:     "The examples, and the parts of .ci/full",
 		dir:      "test",
 		packages: []string{"./integration/situations", "./suite"},
+	},
+	{
+		name:     "The checks themselves",
+		dir:      "test",
+		packages: []string{"./repository/makefile"},
+		flags: onlyTests(
+			"TestLintReportsPlantedFindings", "TestLintFailsWithGofmt",
+			"TestScriptsIgnoreExportedVariables", "TestTargetsIgnoreTheExistingCluster",
+		),
 	},
 	{
 		name:     "Behaviour cases on Wherry",
