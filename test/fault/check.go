@@ -34,6 +34,8 @@ func TimesCreated(ctx context.Context, object client.Object) int {
 		panic(fmt.Sprintf("fault.TimesCreated: %v", err))
 	}
 
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.times[keyOf(mapping.Resource.GroupResource().String(), object.GetNamespace(), object.GetName())]
 }
 

@@ -15,7 +15,8 @@ import (
 
 // Step changes something as a user would: it creates, changes or deletes objects.
 // It must not wait for the controllers, Explore does. It is called many times, so
-// it must create its objects each time.
+// it must create its objects each time. It may write from several goroutines, if it
+// waits for them.
 type Step func(ctx context.Context, c client.Client) error
 
 // Scenario is what Explore runs.
