@@ -91,6 +91,7 @@
 //   - times, addresses, and the random parts of names
 //   - the order in lists of plain values, and in lists whose items have names
 //   - whatever already differed before the fault
+//   - whether a string, map or list is empty or absent
 //
 // In a status, it also leaves out:
 //

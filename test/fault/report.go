@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
 // report is the result of an exploration.
@@ -94,8 +96,8 @@ func (f *finding) describe(test string) string {
 		b.WriteString("This plan creates an object twice. If Check counts creations, compare them with fault.TimesCreated.\n")
 	}
 	fmt.Fprintf(&b, "What the controllers wrote:\n%s", f.trace)
-	pattern := "^" + strings.ReplaceAll(test, "/", "$/^") + "$"
-	fmt.Fprintf(&b, "Run only this:\n    %s='%s' go test -count=1 -run '%s' .\n", planVariable, f.plan, pattern)
+	fmt.Fprintf(&b, "Run only this:\n    %s=%s go test -count=1 -run %s .\n",
+		planVariable, failure.Quote(f.plan.String()), failure.Quote(failure.Pattern(test)))
 	b.WriteString("If this is not a bug, add to the Scenario:\n")
 	if line := ignoreLine(f.problem.changes); line != "" {
 		fmt.Fprintf(&b, "%s // or\n", line)
