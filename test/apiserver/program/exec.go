@@ -35,9 +35,7 @@ const (
 func execute(ctx context.Context, stop *stopper, args []string, kubeconfig string, s *server.Server) int {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "KUBECONFIG=") || strings.HasPrefix(v, startedByVariable+"=")
-	}), "KUBECONFIG="+kubeconfig)
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), isWithheld), "KUBECONFIG="+kubeconfig)
 	dieWithParent(cmd)
 	// Do this before the start. Otherwise, a signal in between would stop this program and COMMAND.
 	known := make(chan struct{})
@@ -94,6 +92,20 @@ func execute(ctx context.Context, stop *stopper, args []string, kubeconfig strin
 		_ = cmd.Process.Kill()
 		return status(<-ended)
 	}
+}
+
+// isWithheld reports whether COMMAND must not inherit a variable, which is given as NAME=value.
+func isWithheld(variable string) bool {
+	switch name, _, _ := strings.Cut(variable, "="); name {
+	case "KUBECONFIG", startedByVariable:
+		return true
+	case "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT":
+		return true // in a pod, they lead to the real cluster
+	case "HELM_KUBEAPISERVER", "HELM_KUBEASGROUPS", "HELM_KUBEASUSER", "HELM_KUBECAFILE", "HELM_KUBECONTEXT",
+		"HELM_KUBEINSECURE_SKIP_TLS_VERIFY", "HELM_KUBETLS_SERVER_NAME", "HELM_KUBETOKEN":
+		return true // Helm prefers them to the kubeconfig
+	}
+	return false
 }
 
 // handOn forwards a signal to COMMAND. Other programs may send an interrupt to the whole process group, and a second one often
