@@ -143,9 +143,9 @@ func (c *commandLine) kubeconfigPath(o server.Options) string {
 // attend waits while the server is running, and returns the exit status.
 func attend(ctx context.Context, stop *stopper, c *commandLine, s *server.Server, path string) int {
 	config := s.Config()
-	data := kubeconfig(s.URL(), config.CAData, config.BearerToken)
 	var written *kubeconfigFile
 	if path != "" || !c.readyJSON {
+		data := kubeconfig(s.URL(), config.CAData, config.BearerToken, chosenNamespace(path))
 		var err error
 		if written, err = write(path, data); err != nil {
 			return complain(exitError, err)
@@ -155,7 +155,9 @@ func attend(ctx context.Context, stop *stopper, c *commandLine, s *server.Server
 	if c.command == "exec" {
 		return execute(ctx, stop, c.args, written.path, s)
 	}
-	if err := c.announce(s.URL(), data, written); err != nil {
+	// Programs that read the ready line do not depend on the namespace that a user has chosen.
+	announced := kubeconfig(s.URL(), config.CAData, config.BearerToken, "")
+	if err := c.announce(s.URL(), announced, written); err != nil {
 		return complain(exitError, err)
 	}
 	select {
