@@ -68,7 +68,7 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 		}
 		if len(a.planned) > 0 && time.Since(hurried) > r.timing.quiet/4 {
 			hurried = time.Now()
-			r.process.manager.Load().hurry(a.planned, hurried.Add(r.timing.quiet))
+			r.process.manager.Load().enqueueEarly(a.planned, hurried.Add(r.timing.quiet))
 		}
 		stuck := stuckObject{key, old.GetFinalizers()}
 		if time.Since(start) > r.timing.horizon && len(slices.Concat(slices.Collect(maps.Values(r.steps.created))...)) > 1 {

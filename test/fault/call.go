@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
@@ -170,7 +169,7 @@ func (r *run) sendHeldCall(ctx context.Context, send func(context.Context)) erro
 	}
 
 	// Run the scheduled retries now, and wait for them to finish.
-	r.process.manager.Load().hurry(a.planned, time.Time{})
+	r.process.manager.Load().enqueueAll(a.planned)
 	a, err = r.pause(ctx)
 	if err != nil {
 		return err
@@ -180,6 +179,6 @@ func (r *run) sendHeldCall(ctx context.Context, send func(context.Context)) erro
 	sendCtx, cancel := context.WithTimeout(ctx, deadline.Limit(r.limit))
 	defer cancel()
 	send(sendCtx)
-	r.process.manager.Load().hurry(a.planned, time.Time{})
+	r.process.manager.Load().enqueueAll(a.planned)
 	return nil
 }

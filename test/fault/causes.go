@@ -8,9 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
-
 	clusterevents "github.com/wherry-dev/wherry/test/internal/events"
 )
 
@@ -42,24 +39,19 @@ func (x *exploration) explainBaseline(err error) error {
 // findReorderedList returns a hint about a list that the controllers have reordered within one
 // step, or "".
 func (r *run) findReorderedList() string {
-	step, last := 0, map[types.UID]map[string]any{}
+	step, last := 0, contentsByUID{}
 	for _, write := range r.traffic.changesSince(0) {
 		if write.step != step { // a step may ask for another order
 			step = write.step
 			clear(last)
 		}
 
-		var object unstructured.Unstructured
-		if object.UnmarshalJSON(write.result) != nil {
+		object, ok := write.objectWithoutStatus()
+		if !ok {
 			continue
 		}
-		delete(object.Object, "status") // as in checkOrder
-
-		key := keyOf(write.resource, object.GetNamespace(), object.GetName())
-		for _, field := range reordered("", last[object.GetUID()], object.Object) {
-			if where := (place{key, field}); !r.expected.excluded(where) {
-				return fmt.Sprintf("hint: %s %s; if you build it from a Go map, sort it", where, reorderedRule)
-			}
+		if where, found := r.firstReorderedList(write.resource, last, object); found {
+			return fmt.Sprintf("hint: %s %s; if you build it from a Go map, sort it", where, reorderedRule)
 		}
 		last[object.GetUID()] = object.Object
 	}

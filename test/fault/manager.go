@@ -231,9 +231,10 @@ func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 	return time.Time{}
 }
 
-// hurry immediately queues those planned runs that are due after the given time, or all of them for
-// the zero time. That is legitimate, because a controller must expect a reconcile at any moment.
-func (m *observedManager) hurry(planned []plannedRun, after time.Time) {
+// enqueueEarly immediately queues those planned runs that are due after the given time, or all of
+// them for the zero time. That is legitimate, because a controller must expect a reconcile at any
+// moment.
+func (m *observedManager) enqueueEarly(planned []plannedRun, after time.Time) {
 	if len(planned) == 0 { // return before using m, which is nil while a process starts
 		return
 	}
@@ -254,4 +255,19 @@ func (m *observedManager) hurry(planned []plannedRun, after time.Time) {
 			}
 		}
 	}
+}
+
+// enqueueAll immediately queues all of these runs, whenever they are due.
+func (m *observedManager) enqueueAll(planned []plannedRun) { m.enqueueEarly(planned, time.Time{}) }
+
+// hasQueuedRequests reports whether a request waits for a worker of any controller.
+func (m *observedManager) hasQueuedRequests() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, queues := range m.queues {
+		if slices.ContainsFunc(queues, func(q queue) bool { return q.Len() > 0 }) {
+			return true
+		}
+	}
+	return false
 }

@@ -3,169 +3,134 @@
 
 package fault
 
+// This file finds lists whose order is unstable. A reconciler that builds a container's env from a
+// Go map writes the same items in another order now and then, and each time the pods restart.
+//
+// Explore runs the steps of a scenario once for each plan, and a plan usually injects one fault.
+// The plan in this file disturbs no request. Instead, when the controllers have finished a step, it
+// makes them reconcile each object many more times. No input has changed, so these extra reconciles
+// have no reason to reorder a list.
+
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
 	"time"
-
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 )
 
-// repetitions is how often orderPlan reconciles each object after a step. Go iterates over a map
-// with two entries in the same order seven times out of eight. With 64 repetitions, the chance of
-// never seeing the other order is about 1 in 5,000.
-const repetitions = 64
+// orderPlan is the plan that reports call "repeated reconciles".
+var orderPlan = plan{fault: repeated, place: controllers}
 
-// orderPlan reconciles all objects repeatedly after each step. It finds lists whose order is
-// unstable, usually because they are built from a Go map.
-var orderPlan = plan{repeated, controllers}
+const (
+	// extraReconciles is how often orderPlan reconciles each object after a step. Go iterates over a
+	// map with two entries in the same order seven times out of eight. After 64 reconciles, the
+	// chance of never having seen the other order is about 1 in 5,000.
+	extraReconciles = 64
 
+	// queuePollInterval is the time between two checks of whether the work queues are empty.
+	queuePollInterval = time.Millisecond
+
+	// pauseBetweenRounds gives the reconcile that has emptied a queue some time to run.
+	pauseBetweenRounds = 2 * time.Millisecond
+)
+
+// reorderedRule follows the name of a reordered list in a report. It also tells such a list from
+// the other changes of a problem.
 const reorderedRule = "has changed its order"
 
-// onlyOrder filters the result of orderPlan: any problem other than a reordered list becomes
-// errNotApplicable. Such a problem need not be a bug, because so many reconciles may exhaust a fake
-// or a retry limit.
-func onlyOrder(err error) error {
-	prob, isProblem := errors.AsType[*problem](err)
-	if isProblem && !slices.ContainsFunc(prob.changes, func(c change) bool { return c.broken == reorderedRule }) {
-		return errNotApplicable
-	}
-	return err
-}
-
-// writeLimit returns how many writes a step may have.
-func (r *run) writeLimit() int {
-	if r.plan == orderPlan {
-		return repetitions * r.maxWrites
-	}
-	return r.maxWrites
-}
-
-// checkOrder carries out orderPlan after a step. It returns a problem if one of the extra
-// reconciles changes the order of a list.
+// checkOrder carries out orderPlan after a step; steps are numbered from 1. It returns a *problem
+// if an extra reconcile changes the order of a list.
 func (r *run) checkOrder(ctx context.Context, step int) error {
-	// Mark the fault as injected only in the last step. From then on, any difference in the objects
-	// ends the run, which would leave later steps unchecked.
+	// Once the fault counts as injected, any unexpected difference in the objects ends the run.
+	// That must not happen before the last step, or the later steps would go unchecked.
 	if step == len(r.scenario.Steps) {
-		r.traffic.meet(step)
+		r.traffic.markFaultInjected(step)
 	}
 
-	oldObjects := map[types.UID]map[string]any{}
-	for _, objects := range r.listings[step] {
-		for _, object := range objects {
-			oldObjects[object.GetUID()] = object.Object
-		}
-	}
-
-	requestsBefore := r.traffic.count()
-	r.process.manager.Load().repeat(ctx, time.Now().Add(r.timing.patience))
-	_, err := r.pause(ctx)
+	before := contentsOf(r.listings[step])
+	writes, err := r.runExtraReconciles(ctx)
 	if err != nil {
 		return err
 	}
 
-	writes := r.traffic.changesSince(requestsBefore)
+	// Check each write, because a later one may have restored the original order.
 	for _, write := range writes {
-		var object unstructured.Unstructured
-		if object.UnmarshalJSON(write.result) != nil {
+		object, ok := write.objectWithoutStatus()
+		if !ok {
 			continue
 		}
-		delete(object.Object, "status") // reordering a list in the status restarts no pod
-
-		key := keyOf(write.resource, object.GetNamespace(), object.GetName())
-		for _, field := range reordered("", oldObjects[object.GetUID()], object.Object) {
-			if c := (change{place: place{key, field}, broken: reorderedRule}); !r.expected.excluded(c.place) {
-				text := "after step %d, an extra reconcile reordered a list; if you build it from a Go map, sort it:\n%s"
-				return &problem{fmt.Sprintf(text, step, list([]change{c})), []change{c}}
-			}
+		if where, found := r.firstReorderedList(write.resource, before, object); found {
+			return newOrderProblem(step, where)
 		}
 	}
 
+	// The same writes can also show that a reconciler had stopped before its work was done.
 	return r.hintAtUnfinished(ctx, step, writes)
 }
 
-// repeat reconciles each known object repetitions times, or until the deadline.
-func (m *observedManager) repeat(ctx context.Context, deadline time.Time) {
-	a, _ := m.activity(time.Time{}) // the caller's next pause reports any error
-	for range repetitions {
-		m.hurry(a.known, time.Time{})
+// runExtraReconciles reconciles all objects repeatedly, and waits for the controllers to become
+// idle. It returns the writes that have changed an object in that time.
+func (r *run) runExtraReconciles(ctx context.Context) ([]request, error) {
+	requestsBefore := r.traffic.count()
 
-		// Let the queues drain, or they would merge the next round with this one.
-		for m.hasQueued() {
+	mgr := r.process.manager.Load()
+	mgr.reconcileRepeatedly(ctx, time.Now().Add(r.timing.patience))
+	if _, err := r.pause(ctx); err != nil {
+		return nil, err
+	}
+
+	return r.traffic.changesSince(requestsBefore), nil
+}
+
+// reconcileRepeatedly enqueues all objects that the controllers know, in extraReconciles rounds.
+// It gives up if requests are still queued when ctx ends or the deadline has passed.
+func (m *observedManager) reconcileRepeatedly(ctx context.Context, deadline time.Time) {
+	// The caller reads the activity again while it waits, and reports any error then.
+	current, _ := m.activity(time.Time{})
+
+	for range extraReconciles {
+		m.enqueueAll(current.known)
+
+		// A queue holds each object only once, so it must be empty before the next round.
+		for m.hasQueuedRequests() {
 			if ctx.Err() != nil || time.Now().After(deadline) {
 				return
 			}
-			time.Sleep(time.Millisecond)
+			time.Sleep(queuePollInterval)
 		}
-		time.Sleep(2 * time.Millisecond) // give the last reconcile time to run
+		time.Sleep(pauseBetweenRounds)
 	}
 }
 
-func (m *observedManager) hasQueued() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, queues := range m.queues {
-		if slices.ContainsFunc(queues, func(q queue) bool { return q.Len() > 0 }) {
-			return true
-		}
-	}
-	return false
+// newOrderProblem returns the problem for a list that was reordered after the given step.
+func newOrderProblem(step int, where place) *problem {
+	const format = "after step %d, an extra reconcile reordered a list; if you build it from a Go map, sort it:\n%s"
+	changes := []change{{place: where, broken: reorderedRule}}
+	return &problem{text: fmt.Sprintf(format, step, list(changes)), changes: changes}
 }
 
-// changesSince returns the writes that changed an object, starting at the request with index first.
-func (t *traffic) changesSince(first int) (writes []request) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, r := range t.requests[first:] {
-		if r.changed && r.outside == nil {
-			writes = append(writes, *r)
-		}
+// keepOnlyOrderProblem filters the result of a run of orderPlan. A problem other than a reordered
+// list need not be a bug, because so many reconciles may exhaust a fake or a retry limit. It is
+// replaced by errNotApplicable, which fails no test. Any other result is returned as it is.
+func keepOnlyOrderProblem(err error) error {
+	found, isProblem := errors.AsType[*problem](err)
+	if !isProblem {
+		return err
 	}
-	return writes
+
+	isReordering := func(c change) bool { return c.broken == reorderedRule }
+	if slices.ContainsFunc(found.changes, isReordering) {
+		return err
+	}
+	return errNotApplicable
 }
 
-// reordered compares two decoded JSON values at path. It returns the paths of the lists that have
-// the same items in a different order.
-func reordered(path string, before, after any) (fields []string) {
-	switch after := after.(type) {
-	case map[string]any:
-		before, _ := before.(map[string]any)
-		for _, name := range slices.Sorted(maps.Keys(after)) {
-			if name != "managedFields" {
-				fields = append(fields, reordered(path+"."+name, before[name], after[name])...)
-			}
-		}
-
-	case []any:
-		before, _ := before.([]any)
-		if len(before) != len(after) || reflect.DeepEqual(before, after) {
-			return nil
-		}
-		if slices.Equal(sortedItems(before), sortedItems(after)) {
-			return []string{path}
-		}
-
-		// The items themselves differ, perhaps by a reordered list inside them.
-		for i, item := range after {
-			var name any = i
-			if named, _ := item.(map[string]any); named["name"] != nil {
-				name = named["name"]
-			}
-			fields = append(fields, reordered(fmt.Sprintf("%s[%v]", path, name), before[i], item)...)
-		}
+// writeLimit returns how many writes a step may have before it counts as an endless loop. The limit
+// is higher in orderPlan, where each extra reconcile may repeat the usual writes.
+func (r *run) writeLimit() int {
+	if r.plan == orderPlan {
+		return extraReconciles * r.maxWrites
 	}
-	return fields
-}
-
-func sortedItems(items []any) (texts []string) {
-	for _, item := range items {
-		texts = append(texts, fmt.Sprint(item)) // deterministic, because fmt sorts map keys
-	}
-	slices.Sort(texts)
-	return texts
+	return r.maxWrites
 }

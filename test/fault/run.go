@@ -91,7 +91,7 @@ func (r *run) step(ctx context.Context, step int, fault, resource string) (err e
 	}
 	switch fault {
 	case processAway:
-		r.traffic.meet(step)
+		r.traffic.markFaultInjected(step)
 		if err = r.stopProcess(); err == nil {
 			err = r.do(ctx, step)
 		}
@@ -131,7 +131,7 @@ func (r *run) step(ctx context.Context, step int, fault, resource string) (err e
 	if err != nil {
 		return err
 	}
-	r.traffic.meet(step)
+	r.traffic.markFaultInjected(step)
 	return r.settle(ctx, m)
 }
 
@@ -148,7 +148,7 @@ func (r *run) skip(ctx context.Context, step int, resource string) error {
 
 // doUnseen does steps while the events of a resource are held back.
 func (r *run) doUnseen(ctx context.Context, resource string, lost bool, steps ...int) error {
-	r.traffic.meet(steps[0])
+	r.traffic.markFaultInjected(steps[0])
 	sent := r.traffic.count()
 	r.traffic.holdEvents(resource)
 	defer r.traffic.releaseEvents(resource, lost)

@@ -151,8 +151,8 @@ func (t *traffic) stir() {
 	t.touch()
 }
 
-// meet notes that the fault of a step is made.
-func (t *traffic) meet(step int) {
+// markFaultInjected notes that the fault of a step is made.
+func (t *traffic) markFaultInjected(step int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.met, t.metIn = true, step
@@ -294,4 +294,16 @@ func (t *traffic) wroteLease(namespace string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.leases[namespace] = true
+}
+
+// changesSince returns the writes that changed an object, starting at the request with index first.
+func (t *traffic) changesSince(first int) (writes []request) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range t.requests[first:] {
+		if r.changed && r.outside == nil {
+			writes = append(writes, *r)
+		}
+	}
+	return writes
 }
