@@ -146,7 +146,9 @@ func isTrace(c change, want, got fields) bool {
 	}
 
 	// A retry may add a timestamp, update observedGeneration or increase a counter.
-	if c.want == "" && c.got == someTime || c.want == oldGeneration && c.got == newGeneration || attempts.MatchString(c.field) {
+	addsTimestamp := c.want == "" && c.got == someTime
+	updatesGeneration := c.want == oldGeneration && c.got == newGeneration
+	if addsTimestamp || updatesGeneration || attempts.MatchString(c.field) {
 		return true
 	}
 
@@ -162,7 +164,8 @@ func isTrace(c change, want, got fields) bool {
 
 	// With the same status, the message may differ, and so may the reason of a healthy condition.
 	healthy := isAbnormal == (gotStatus == "False")
-	return m[3] == "message" || m[3] == "reason" && healthy
+	field := m[3]
+	return field == "message" || (field == "reason" && healthy)
 }
 
 // merged returns the union of two maps.

@@ -141,7 +141,13 @@ func (e *expectation) differences(m moment, l listing, resources []string) []cha
 
 	// Random values, and the serial IDs of recreated objects, may differ as long as they exist.
 	changes := slices.DeleteFunc(compare(want, got), func(c change) bool {
-		return e.ignores(c.place) || c.want != "" && c.got != "" && (e.random[c.place] || m.recreated && isSerial(c))
+		if e.ignores(c.place) {
+			return true
+		}
+		if c.want == "" || c.got == "" {
+			return false
+		}
+		return e.random[c.place] || (m.recreated && isSerial(c))
 	})
 
 	if m.skipped {

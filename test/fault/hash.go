@@ -52,7 +52,13 @@ func (e *expectation) hashSources(hash change, m moment, before, got state) []pl
 		return slices.DeleteFunc(changedFields(hash.object, usual[m.step], got), func(p place) bool {
 			plain := got.at(p).plain
 			isAlias := plain == usual[m.step].at(p).plain && !strings.Contains(plain, someTime)
-			return isAlias || !e.excluded(p) && (e.random[p] || e.ignores(p))
+			if isAlias {
+				return true
+			}
+			if e.excluded(p) {
+				return false
+			}
+			return e.random[p] || e.ignores(p)
 		})
 	case stays(hash.place, before, got):
 		return changedFields(hash.object, usual[m.from], usual[m.step])

@@ -164,10 +164,15 @@ func keyOf(resource, namespace, name string) string {
 func (l listing) mentioned(referrers []string) (resources []string) {
 	text := fmt.Sprint(l.only(referrers))
 	occurs := func(part string) bool { return part != "" && strings.Contains(text, part) }
+	isMentioned := func(resource string, object *unstructured.Unstructured) bool {
+		if occurs(string(object.GetUID())) || occurs(addressOf(resource, object)) {
+			return true
+		}
+		return object.GetGenerateName() != "" && occurs(object.GetName())
+	}
 
 	for resource, object := range l.all() {
-		if occurs(string(object.GetUID())) || occurs(addressOf(resource, object)) ||
-			object.GetGenerateName() != "" && occurs(object.GetName()) {
+		if isMentioned(resource, object) {
 			resources = append(resources, resource)
 		}
 	}

@@ -100,8 +100,8 @@ func (e *expectation) followed(s state) (places []place) {
 		for field := range instances[0] {
 			p := place{object, field}
 			v := s.at(p)
-			if (e.random[p] || field == uidField || s.isRestartTime(p)) &&
-				len(v.raw) >= minRandom && !incidental.MatchString(field) && !e.ignores(p) {
+			variesByRun := e.random[p] || field == uidField || s.isRestartTime(p)
+			if variesByRun && len(v.raw) >= minRandom && !incidental.MatchString(field) && !e.ignores(p) {
 				places = append(places, p)
 			}
 		}
@@ -123,9 +123,13 @@ func (e *expectation) findLinks(step int) (links []link) {
 			i := slices.IndexFunc(relations, func(r relation) bool {
 				return a != b && e.always(step, func(run []state) bool { return r.holds(run[step].at(a).raw, run[step].at(b).raw) })
 			})
+			if i < 0 {
+				continue
+			}
 
 			// Equality (index 0) is symmetric, so record it in one direction only.
-			if i > 0 || i == 0 && a.String() < b.String() {
+			isSymmetric := i == 0
+			if !isSymmetric || a.String() < b.String() {
 				links = append(links, link{relations[i], a, b})
 			}
 		}
@@ -177,7 +181,10 @@ func (e *expectation) wrongFrames(step int, got state) (changes []change) {
 // are ignored, but a value that is only a timestamp must be equal.
 func stays(p place, before, after state) bool {
 	a, b := before.at(p), after.at(p)
-	return a.raw == b.raw || a.plain == b.plain && a.plain != someTime && strings.Contains(a.plain, someTime)
+	if a.raw == b.raw {
+		return true
+	}
+	return a.plain == b.plain && a.plain != someTime && strings.Contains(a.plain, someTime)
 }
 
 // wrongCourse returns the random values that changed between the steps from and to although they

@@ -124,8 +124,8 @@ func (f flattener) add(path string, content any) {
 	default:
 		// Decode base64 fields, so that their content can be matched with other values.
 		raw := fmt.Sprint(v)
-		if f.resource == "secrets" && strings.HasPrefix(path, ".data.") ||
-			strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
+		isSecretData := f.resource == "secrets" && strings.HasPrefix(path, ".data.")
+		if isSecretData || strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
 			if decoded, err := base64.StdEncoding.DecodeString(raw); err == nil {
 				raw = string(decoded)
 			}

@@ -111,5 +111,6 @@ func (s source) directoryNames() ([]string, error) {
 // file.
 func isMissing(err error) bool {
 	_, hasStatus := errors.AsType[statusError](err)
-	return hasStatus && !isTransient(err) || errors.Is(err, errNotListed) || errors.Is(err, errNotGzip)
+	isPermanentStatus := hasStatus && !isTransient(err)
+	return isPermanentStatus || errors.Is(err, errNotListed) || errors.Is(err, errNotGzip)
 }

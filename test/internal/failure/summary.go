@@ -59,7 +59,10 @@ func Summary(failures []Failure) string {
 }
 
 func (f Failure) resembles(other Failure) bool {
-	return f.Reason == other.Reason || f.Package == other.Package && topLevel(f.Test) == topLevel(other.Test)
+	if f.Reason == other.Reason {
+		return true
+	}
+	return f.Package == other.Package && topLevel(f.Test) == topLevel(other.Test)
 }
 
 // repetition returns the command that runs only this test.

@@ -38,8 +38,9 @@ func (t Transcript) Failures() []Failure {
 	}
 
 	isRunning := func(test string) bool { return state[test] == "run" || state[test] == "cont" }
+	hasFailed := func(test string) bool { return state[test] == "fail" || isRunning(test) }
 	failed := slices.DeleteFunc(slices.Sorted(maps.Keys(state)), func(test string) bool {
-		return test == "" || state[test] != "fail" && !isRunning(test)
+		return test == "" || !hasFailed(test)
 	})
 	if len(failed) == 0 {
 		failed = []string{""}
