@@ -34,7 +34,7 @@ const logStoredObjects = `
 		t.Log("stored:", client.ObjectKeyFromObject(obj), obj.GetLabels()["team"])
 	}`
 
-// The test file of compat/README.md works as that page says.
+// The test file of docs/test-migrated.md works as that page says.
 func TestCopiedFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building a project and starting its clusters takes a minute")
@@ -76,14 +76,18 @@ func TestCopiedFile(t *testing.T) {
 	})
 }
 
-// fileOfTheGuide returns the first Go block of compat/README.md.
+// fileOfTheGuide joins the Go blocks of docs/test-migrated.md.
 func fileOfTheGuide(t *testing.T) string {
 	t.Helper()
-	_, rest, found := strings.Cut(read(t, filepath.Join(repoRoot(t), "compat/README.md")), "```go\n")
-	if !found {
-		t.Fatal("compat/README.md has no Go block")
-	}
+	page := read(t, filepath.Join(repoRoot(t), "docs/test-migrated.md"))
 
-	code, _, _ := strings.Cut(rest, "```")
-	return code
+	var blocks []string
+	for _, rest := range strings.Split(page, "```go\n")[1:] {
+		code, _, _ := strings.Cut(rest, "```")
+		blocks = append(blocks, code)
+	}
+	if len(blocks) == 0 {
+		t.Fatal("docs/test-migrated.md has no Go block")
+	}
+	return strings.Join(blocks, "\n")
 }
