@@ -15,11 +15,11 @@ import (
 	"testing"
 )
 
-// The example containers in docs/webhooks.md must handle SIGTERM, or deleting their Pod is slow.
+// The example containers of the webhook guide must handle SIGTERM, or deleting their Pod is slow.
 // The first process of a container gets only the signals that it has a handler for. So a command
 // that SIGTERM kills in this test would ignore the signal there.
 func TestContainersOfTheGuideHandleSIGTERM(t *testing.T) {
-	page := readText(t, "docs/webhooks.md")
+	page := readText(t, "docs/webhooks-other-kinds.md")
 	sidecar := regexp.MustCompile(`Command: +\[\]string\{(.*)\},`).FindStringSubmatch(page)
 	app := regexp.MustCompile(`kubectl run .* -- (.*)`).FindStringSubmatch(page)
 	if sidecar == nil || app == nil {
