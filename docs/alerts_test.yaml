@@ -1,5 +1,5 @@
 # promtool test rules docs/alerts_test.yaml
-rule_files: [alerts.yaml]
+rule_files: [alerts.yaml, alerts_waiting.yaml]
 tests:
 - interval: 1m
   input_series:
@@ -91,3 +91,13 @@ tests:
   - {expr: *firing, eval_time: 11m, exp_samples: &lost [{labels: '{alertname="OperatorLostEvents",job="lost"}', value: 1}]}
   - {expr: *firing, eval_time: 180m, exp_samples: *lost}
   - {expr: *firing, eval_time: 185m, exp_samples: []}
+
+- name: a wait is reported if it outlasts a rollout, and until it ends
+  interval: 1m
+  input_series:
+  - {series: 'wherry_unfinished_objects{job="rollout",controller="a",state="waiting"}', values: 1+0x20 0+0x39}
+  - {series: 'wherry_unfinished_objects{job="crash",controller="a",state="waiting"}', values: 1+0x14 0 1+0x29 0+0x14} # ready once
+  promql_expr_test:
+  - {expr: *firing, eval_time: 20m, exp_samples: []}
+  - {expr: *firing, eval_time: 35m, exp_samples: [{labels: '{alertname="OperatorObjectsWaiting",job="crash"}', value: 1}]}
+  - {expr: *firing, eval_time: 50m, exp_samples: []}

@@ -39,7 +39,7 @@ var (
 // debugging name. A query for any other name would silently show nothing.
 func TestDashboardMetrics(t *testing.T) {
 	var used []string
-	for _, file := range []string{"docs/dashboard.json", "docs/alerts.yaml", "docs/debugging.md"} {
+	for _, file := range []string{"docs/dashboard.json", "docs/alerts.yaml", "docs/alerts_waiting.yaml", "docs/debugging.md"} {
 		used = append(used, usedMetric.FindAllString(readText(t, file), -1)...)
 	}
 	checkFoundAtLeast(t, "metrics", len(used), 20)
