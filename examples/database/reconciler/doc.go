@@ -7,7 +7,7 @@
 // The password and the PVCs outlive the Database, and a new Database of the same name gets them
 // back.
 //
-// Start with reconciler.go. docs/children.md and docs/data.md explain each step.
+// Start with reconciler.go. docs/children.md, docs/data.md and docs/stages.md explain each step.
 //
 // +groupName=data.example.com
 // +versionName=v1
