@@ -31,41 +31,46 @@ func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			f := newSiteFixture(t)
-			ctx, cluster := t.Context(), f.site
-			server := deployment(cluster.Namespace, "server", 1)
+			ctx, c, database := t.Context(), f.live, f.site
+			server := deployment(database.Namespace, "server", 1)
 			children := childrenOfKinds("cluster", &appsv1.DeploymentList{})
-			harness.Must(t, children.Apply(ctx, f.live, cluster, server))
+			harness.Must(t, children.Apply(ctx, f.live, database, server))
 			user := &v1alpha1.Site{ObjectMeta: f.objectMeta("user")}
 			harness.Must(t, f.live.Create(ctx, user))
 
 			dropped := false
-			serverRuns := func() bool { return f.exists(server) && server.DeletionTimestamp == nil }
 			cleanUp := func() error {
-				if cluster.DeletionTimestamp != nil && !serverRuns() {
-					return nil
+				err := c.Get(ctx, client.ObjectKeyFromObject(server), server)
+				if client.IgnoreNotFound(err) != nil {
+					return err
 				}
+				serverRuns := err == nil && server.DeletionTimestamp == nil
+				if database.DeletionTimestamp != nil && !serverRuns {
+					return nil // skip the cleanup
+				}
+
 				dropped = true
-				return f.live.Get(ctx, client.ObjectKeyFromObject(server), server) // fails without the server
+				return err // fails without the server
 			}
 			reconcileUser := func() {
-				_, err := keep.FinalizerUsing(ctx, f.live, user, "example.com/account", cluster, cleanUp)
+				_, err := keep.FinalizerUsing(ctx, f.live, user, "example.com/account", database, cleanUp)
 				harness.Must(t, err)
 			}
-			reconcileUser() // adds finalizers to the user and the cluster
+			reconcileUser() // adds finalizers to the user and the database
 
 			if tc.deleteNamespace {
-				f.delete(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: cluster.Namespace}})
+				f.delete(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: database.Namespace}})
 				f.awaitGone(server)
 			} else {
 				// The deletion of a CRD does this in each namespace.
-				harness.Must(t, f.live.DeleteAllOf(ctx, &v1alpha1.Site{}, client.InNamespace(cluster.Namespace)))
+				harness.Must(t, f.live.DeleteAllOf(ctx, &v1alpha1.Site{}, client.InNamespace(database.Namespace)))
 			}
 			f.awaitTerminating(user)
-			f.awaitTerminating(cluster)
+			f.awaitTerminating(database)
 			reconcileUser() // runs the clean-up
 
 			f.awaitGone(user)
-			f.awaitGone(cluster)
+			f.awaitGone(database)
 			expect.Equal(t, "the account was dropped", dropped, tc.wantDropped)
 		})
 	}
