@@ -10,23 +10,21 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace with your API package
 )
 
 // DeleteOldPolicy deletes the NetworkPolicy that a release without keep.Children has created. Call
 // it after children.Apply has succeeded, if the spec wants no policy.
-func (r *SiteReconciler) DeleteOldPolicy(ctx context.Context, site *v1alpha1.Site) error {
+func DeleteOldPolicy(ctx context.Context, c client.Client, owner client.Object) error {
 	var old networkingv1.NetworkPolicy
-	if err := r.Get(ctx, client.ObjectKeyFromObject(site), &old); err != nil {
+	if err := c.Get(ctx, client.ObjectKeyFromObject(owner), &old); err != nil {
 		return client.IgnoreNotFound(err)
 	}
 
 	_, wasApplied := old.Labels["wherry.dev/children"]
-	if wasApplied || !metav1.IsControlledBy(&old, site) || old.DeletionTimestamp != nil {
+	if wasApplied || !metav1.IsControlledBy(&old, owner) || old.DeletionTimestamp != nil {
 		return nil
 	}
 
 	unchanged := client.Preconditions{UID: &old.UID, ResourceVersion: &old.ResourceVersion}
-	return client.IgnoreNotFound(r.Delete(ctx, &old, unchanged))
+	return c.Delete(ctx, &old, unchanged) // even NotFound can be a webhook's denial
 }
