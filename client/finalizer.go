@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/denial"
 )
 
 // maxFinalizerAttempts limits how often AddFinalizer and RemoveFinalizer try to write after a conflict.
@@ -40,13 +41,13 @@ func AddFinalizer(ctx context.Context, c Client, reader Reader, obj Object, fina
 }
 
 // RemoveFinalizer removes a finalizer from obj on the server, in the same way as AddFinalizer. It returns nil
-// if the object no longer exists.
+// if the object no longer exists. A webhook's denial is an error, even if its status is NotFound.
 func RemoveFinalizer(ctx context.Context, c Client, reader Reader, obj Object, finalizer string) error {
 	err := changeFinalizers(ctx, c, reader, obj, finalizer, "remove", func(have []string) ([]string, bool) {
 		left := slices.DeleteFunc(slices.Clone(have), func(f string) bool { return f == finalizer })
 		return left, len(left) != len(have)
 	})
-	return IgnoreNotFound(err)
+	return denial.IgnoreGone(err)
 }
 
 func changeFinalizers(

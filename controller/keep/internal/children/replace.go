@@ -17,6 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
+	"github.com/wherry-dev/wherry/internal/denial"
 )
 
 // createdHeadless is a suffix for the hash annotation of a Service that a webhook made headless at
@@ -50,7 +51,7 @@ func (r replacement) run(ctx context.Context) error {
 	}
 
 	uid := r.old.GetUID()
-	if err := r.writer.delete(ctx, r.old, policy); client.IgnoreNotFound(err) != nil {
+	if err := r.writer.delete(ctx, r.old, policy); denial.IgnoreGone(err) != nil {
 		return err
 	}
 	log.FromContext(ctx).Info("Deleted a child to replace it", "child", r.String())
