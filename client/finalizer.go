@@ -6,6 +6,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -72,15 +73,30 @@ func changeFinalizers(
 		if err == nil || !apierrors.IsConflict(err) || n == maxFinalizerAttempts {
 			return err
 		}
-		uid := obj.GetUID()
-		if err := reader.Get(ctx, ObjectKeyFromObject(obj), obj); err != nil {
+		if err := rereadSameObject(ctx, reader, obj); err != nil {
 			return err
 		}
-		if uid != "" && obj.GetUID() != uid {
-			// The object was deleted and another one was created under its name.
-			return apierrors.NewNotFound(schema.GroupResource{Resource: fmt.Sprintf("%T with UID %s", obj, uid)}, obj.GetName())
-		}
 	}
+}
+
+// rereadSameObject fills obj with its current state. It returns NotFound if obj was deleted, even if
+// another object has taken its name. After an error, obj is as it was before.
+func rereadSameObject(ctx context.Context, reader Reader, obj Object) error {
+	// A shallow copy is enough, because a read replaces all fields of obj. DeepCopyObject would
+	// panic on an unstructured object that holds an int.
+	target := reflect.Indirect(reflect.ValueOf(obj))
+	original := reflect.ValueOf(target.Interface())
+	uid := obj.GetUID()
+
+	err := reader.Get(ctx, ObjectKeyFromObject(obj), obj)
+	if err == nil && uid != "" && obj.GetUID() != uid {
+		err = apierrors.NewNotFound(schema.GroupResource{Resource: fmt.Sprintf("%T with UID %s", obj, uid)}, obj.GetName())
+	}
+
+	if err != nil && target.CanSet() {
+		target.Set(original)
+	}
+	return err
 }
 
 // finalizerPatch sets the list of finalizers, with the resourceVersion and, if known, the UID as preconditions.
