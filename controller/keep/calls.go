@@ -5,25 +5,38 @@ package keep
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 )
 
 // finalizerCalls records the calls of Finalizer and FinalizerUsing during one call of Status, to
-// detect and explain mistakes in the reconciler. It also records the result of SaveStatus.
+// detect and explain mistakes in the reconciler. It also records the result of SaveStatus, and
+// tells External what the status had before the work.
 type finalizerCalls struct {
 	id objectID // the object passed to Status
+
+	hadNoConditions bool // the object had no conditions when Status was called
+	hadNoStatus     bool // nor did it have any other value in its status
 
 	lastSaveFailed atomic.Bool // the last call of SaveStatus has returned an error
 
 	mu    sync.Mutex
 	names []string  // the finalizer name of each call
 	uses  []usedKey // the used object of each call of FinalizerUsing
+}
+
+// newFinalizerCalls returns the record for a call of Status that has found conditions in obj.
+func newFinalizerCalls(obj client.Object, conditions []metav1.Condition) *finalizerCalls {
+	status := fieldOf(reflect.Indirect(reflect.ValueOf(obj)), "Status")
+	return &finalizerCalls{id: idOf(obj), hadNoConditions: len(conditions) == 0, hadNoStatus: status.IsZero()}
 }
 
 // A usedKey identifies a used object, and the finalizer that FinalizerUsing puts on it.

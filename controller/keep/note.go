@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 )
 
 // A resourceCondition is a handle to the condition in which External records the state of an
@@ -49,11 +50,18 @@ func (rc resourceCondition) set(condition *metav1.Condition) {
 }
 
 // save sets the condition with the current time, and writes the status to the API server. If that
-// fails, it restores the previous condition in the object.
+// fails, it restores the previous conditions in the object.
 func (rc resourceCondition) save(ctx context.Context, c client.Client, condition metav1.Condition) error {
 	previous := rc.get()
 	condition.LastTransitionTime = metav1.Now()
 	rc.set(&condition)
+
+	// A parent waits for an object without conditions, but not for one that only lacks Ready.
+	addsReady := rc.isNewWithoutReady(ctx, condition)
+	if addsReady {
+		notReady := metav1.Condition{Type: outcome.TypeReady, Status: metav1.ConditionFalse, Reason: "Reconciling"}
+		meta.SetStatusCondition(rc.conditions(), notReady)
+	}
 
 	change, err := statusChangeOf(ctx, c, rc.obj)
 	if err == nil {
@@ -66,8 +74,28 @@ func (rc resourceCondition) save(ctx context.Context, c client.Client, condition
 
 	if err != nil {
 		rc.set(previous)
+		if addsReady {
+			meta.RemoveStatusCondition(rc.conditions(), outcome.TypeReady)
+		}
 	}
 	return err
+}
+
+// isNewWithoutReady reports whether the object is being set up, and has no condition Ready yet.
+// saved is the condition that is about to be written.
+//
+// It is false for an object of an earlier release of the operator, which may be healthy without
+// Ready. It is also false outside Status, where nothing would ever set Ready to True.
+func (rc resourceCondition) isNewWithoutReady(ctx context.Context, saved metav1.Condition) bool {
+	calls := callsFor(ctx, rc.obj)
+	if !calls.hadNoConditions || meta.FindStatusCondition(*rc.conditions(), outcome.TypeReady) != nil {
+		return false
+	}
+
+	// Other values in the status are either the CRD's defaults or those of an earlier release. Only
+	// a resource that has yet to be created shows that the object is new.
+	isCreation := saved.Status == metav1.ConditionUnknown
+	return calls.hadNoStatus || isCreation
 }
 
 // stall records the reason of a Stalled error in the condition, if the condition exists.

@@ -41,6 +41,9 @@ import (
 // SaveStatus sets no conditions. So it also works outside Status, for any kind with the status
 // subresource, typed or unstructured. In an object that Status accepts, it repairs the conditions
 // that the CRD rejects, as Status does.
+//
+// If the note is the object's first condition, set Ready=False with it. Otherwise a parent can take
+// the object for ready.
 func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
 	err := saveWholeStatus(ctx, c, obj)
 	if !apiutil.IsNil(obj) {
