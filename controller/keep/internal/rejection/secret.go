@@ -35,15 +35,15 @@ type redactedError struct {
 func (e *redactedError) Error() string { return e.text }
 func (e *redactedError) Unwrap() error { return e.error }
 
-// WithoutValues returns err with the values of a Secret removed from its message. secret is the
-// Secret's manifest after kinds.Normalize, which moves stringData into data.
-func WithoutValues(err error, secret jsontree.Object) error {
+// WithoutValues returns err with the values of a Secret removed from its message. versions are the
+// stored Secret, and its manifest after kinds.Normalize, which moves stringData into data.
+func WithoutValues(err error, versions ...jsontree.Object) error {
 	text := wrongType.ReplaceAllString(err.Error(), "$1")
 
 	// Search for values only in the message of a webhook or policy. A match elsewhere is a
 	// coincidence, such as a user name in the Secret that equals the name of the namespace.
 	if match := denial.FindStringIndex(text); match != nil {
-		text = text[:match[1]] + redactor(secret).Replace(text[match[1]:])
+		text = text[:match[1]] + redactor(versions).Replace(text[match[1]:])
 	}
 
 	if text == err.Error() {
@@ -52,12 +52,17 @@ func WithoutValues(err error, secret jsontree.Object) error {
 	return &redactedError{error: err, text: text}
 }
 
-// redactor returns a Replacer that redacts the values of secret in plain, escaped and base64 form.
-func redactor(secret jsontree.Object) *strings.Replacer {
-	var forms []string
-	data, _ := secret["data"].(jsontree.Object)
-	for key := range data {
-		encoded := jsontree.StringAt(data, key)
+// redactor returns a Replacer that redacts the values of a Secret in plain, escaped and base64 form.
+func redactor(versions []jsontree.Object) *strings.Replacer {
+	var values, forms []string
+	for _, secret := range versions {
+		data, _ := secret["data"].(jsontree.Object)
+		for key := range data {
+			values = append(values, jsontree.StringAt(data, key))
+		}
+	}
+
+	for _, encoded := range values {
 		// The error can be ignored, because a malformed Secret never reaches admission.
 		decoded, _ := base64.StdEncoding.DecodeString(encoded)
 		if plain := strings.TrimSpace(string(decoded)); len(plain) >= minRedacted {
