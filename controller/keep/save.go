@@ -40,7 +40,9 @@ import (
 //
 // SaveStatus sets no conditions. So it also works outside Status, for any kind with the status
 // subresource, typed or unstructured. In an object that Status accepts, it repairs the conditions
-// that the CRD rejects, as Status does.
+// that the CRD rejects, as Status does. A repair changes an invalid reason or a long message. A
+// later reconcile would not find a note in those, and would repeat the action. So keep the note in
+// a field of its own, or in a valid condition.
 //
 // If the note is the object's first condition, set Ready=False with it. Otherwise a parent can take
 // the object for ready.
