@@ -56,3 +56,18 @@ users: [{name: me, user: {tokenFile: .token}}]
 		}
 	}
 }
+
+// With a QPS of zero, client-go would send a member only five requests a second.
+func TestMembersHaveNoRateLimit(t *testing.T) {
+	config, err := kubeconfigsIn(t.TempDir())([]byte(`current-context: prod
+contexts: [{name: prod, context: {cluster: prod}}]
+clusters: [{name: prod, cluster: {server: "https://127.0.0.1:1"}}]
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if config.QPS >= 0 {
+		t.Errorf("got the QPS %v, want a negative one", config.QPS)
+	}
+}
