@@ -244,3 +244,17 @@ func TestJobOfARestartKeepsItsOwnDeadline(t *testing.T) {
 	must(t, err)
 	wantEqual(t, "the spec", &created.Spec, restart.Spec.Job)
 }
+
+// During a scale-down, a ready pod that is about to go must not make up for an unready one.
+func TestSurplusPodDoesNotHideAnUnreadyOne(t *testing.T) {
+	restart, unready := restartIn("Deleting", time.Minute), member("q")
+	unready.Status.Conditions[0].Status = corev1.ConditionFalse
+	w := newWorld(t, restart, pair(), member("p"), unready, member("surplus"))
+
+	_, err := (&RestartReconciler{w, atNoon}).Reconcile(t.Context(), request)
+
+	must(t, err)
+	must(t, w.Get(t.Context(), request.NamespacedName, restart))
+	wantEqual(t, "the reason", reasonIn(restart.Status.Conditions), "PodsNotReady")
+	wantEqual(t, "the writes", w.writes, nil)
+}
