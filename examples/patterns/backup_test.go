@@ -93,3 +93,27 @@ func TestPruningGoesOnAfterAJobThatIsGone(t *testing.T) {
 
 	wantEqual(t, "the writes", w.writes, []string{"delete 1", "delete 2"})
 }
+
+// Yesterday's Job has ended while the operator was down. Its result must be recorded before today's
+// run replaces it, and must not hold that run up.
+func TestResultDuringAnOutageIsRecorded(t *testing.T) {
+	yesterday, today := noon.Add(-36*time.Hour), noon.Add(-12*time.Hour)
+
+	for result, wantLastSuccess := range map[batchv1.JobConditionType]time.Time{
+		batchv1.JobComplete: yesterday,
+		batchv1.JobFailed:   {},
+	} {
+		t.Run(string(result), func(t *testing.T) {
+			backup := daily()
+			backup.Status.LastRun.Time = yesterday
+			w := newWorld(t, backup, job(jobName(backup, yesterday), result))
+
+			_, err := (&BackupReconciler{w, atNoon}).sync(t.Context(), backup)
+
+			_, reason, _ := keep.StateOf(err)
+			wantEqual(t, "the reason", reason, "ChildNotReady")
+			wantEqual(t, "the last run", backup.Status.LastRun.Time, today)
+			wantEqual(t, "the last success", backup.Status.LastSuccess.Time, wantLastSuccess)
+		})
+	}
+}
