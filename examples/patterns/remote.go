@@ -205,7 +205,8 @@ func (r *RemoteAppReconciler) deleteAnchor(
 		foreground := client.PropagationPolicy(metav1.DeletePropagationForeground)
 		sameUID := client.Preconditions{UID: &anchor.UID}
 		if err := spoke.Delete(ctx, anchor, foreground, sameUID); err != nil {
-			return client.IgnoreNotFound(err)
+			// Even NotFound can be a webhook's denial. The retry sees whether the anchor is gone.
+			return err
 		}
 	}
 
