@@ -16,6 +16,9 @@ func podLabels(db *Database, part string) map[string]string {
 
 // selectorLabels returns the labels that select the pods of one part, such as "server". Never
 // change them: a workload's selector is immutable, and the Service would lose the running pods.
+//
+// Before your first release, add "app.kubernetes.io/name" with the name of your application.
+// Without it, these labels also select another application's pods of the same instance and part.
 func selectorLabels(db *Database, part string) map[string]string {
 	return map[string]string{
 		"app.kubernetes.io/instance":  db.Name,

@@ -40,6 +40,8 @@ type DatabaseSpec struct {
 
 	// DeletionPolicy says what happens to the database when this object is deleted. Retain, the
 	// default, leaves it at the provider. Delete deletes it with all its data.
+	//
+	// The Secrets with the password are deleted even with Retain, so copy the password first.
 	// +kubebuilder:validation:Enum=Retain;Delete
 	// +kubebuilder:default=Retain
 	DeletionPolicy string `json:"deletionPolicy,omitempty"`
