@@ -148,12 +148,10 @@ func droppedField(path string, sent, stored any) string {
 		return "" // protobuf turns an empty list into null
 	}
 
-	// A dropped value comes back as nil, or as its zero value if the Go field lacks omitempty. An
-	// object with fields is judged by those below, because they may all be nulls, which the server
-	// is meant to remove.
+	// An object with fields is judged by those below, because they may all be nulls, which the
+	// server is meant to remove.
 	fields, _ := sent.(jsontree.Object)
-	isGone := (sent != nil && stored == nil) || (!isZero(sent) && isZero(stored))
-	if isGone && len(fields) == 0 {
+	if isDropped(sent, stored) && len(fields) == 0 {
 		return path
 	}
 
@@ -176,6 +174,15 @@ func droppedField(path string, sent, stored any) string {
 		}
 	}
 	return ""
+}
+
+// isDropped reports whether the server has dropped the value sent. Such a value comes back as nil,
+// or as its zero value if the Go field lacks omitempty.
+func isDropped(sent, stored any) bool {
+	if stored == nil {
+		return sent != nil
+	}
+	return !isZero(sent) && isZero(stored)
 }
 
 func isZero(value any) bool { return value == nil || reflect.ValueOf(value).IsZero() }

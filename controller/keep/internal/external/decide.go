@@ -100,12 +100,17 @@ type Case struct {
 	Deleting         bool // the Kubernetes object is being deleted
 }
 
+// needsConfirmation reports whether the condition must become True if a lookup finds the resource.
+func (s State) needsConfirmation() bool {
+	return s == None || s == Overdue || s == NotDeleted || s.isPending()
+}
+
 // OnEnsure returns the action for keep.External.Ensure.
 func (c Case) OnEnsure() Action {
 	switch {
 	case c.Lookup == Failed || c.Lookup == Refused:
 		return Fail
-	case c.Lookup == Found && (c.State == None || c.State == Overdue || c.State == NotDeleted || c.State.isPending()):
+	case c.Lookup == Found && c.State.needsConfirmation():
 		return Confirm
 	case c.Lookup == Found:
 		// The state Deleted is left unchanged on purpose. The accepted deletion may still finish,
