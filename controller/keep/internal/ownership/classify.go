@@ -4,138 +4,24 @@
 package ownership
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/wherry-dev/wherry/controller/internal/applied"
-	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
-// These names are stored in clusters, as are the hashes in the labels, so neither may change.
-const (
-	// SetLabel is used to list a set: the children of one owner and FieldOwner. It does not prove
-	// ownership, because other controllers copy labels.
-	SetLabel = testcontract.ChildrenLabel
-
-	// OwnerLabel identifies the owner of a child that has no controller reference.
-	OwnerLabel = "wherry.dev/owner"
-
-	// RetainedSet is the value of SetLabel on retained children. No set has this value, so no set
-	// prunes them.
-	RetainedSet = "retained"
-
-	// RepairManager is the field manager that resets fields which make an apply invalid. The set
-	// takes its fields over right afterwards, so an entry in managedFields means that a repair was
-	// interrupted.
-	RepairManager = "wherry-repair"
-)
-
-// Hash returns a hash of data that is a valid label value.
-func Hash(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
-}
-
-// Phase says how far the deletion of an owner has progressed.
-type Phase int
-
-const (
-	Active      Phase = iota // the owner is not being deleted
-	Terminating              // its deletion is waiting for finalizers
-	CleaningUp               // like Terminating, but the caller is its finalizer's clean-up
-	Foreground               // the garbage collector is deleting its children
-	Orphaning                // the garbage collector is orphaning its children
-)
-
-// ID names an object in any version of its kind.
-type ID = applied.Child
-
-// Owner is the owner of one set of children.
-type Owner struct {
-	ID
-	Object metav1.Object
-	GVK    schema.GroupVersionKind
-	Phase  Phase
-	Set    string // the value of SetLabel
-}
-
-// NewOwner returns obj as the owner of the set named fieldOwner. cleaningUp says whether the caller
-// is the clean-up function of obj's finalizer.
-func NewOwner(obj metav1.Object, gvk schema.GroupVersionKind, fieldOwner string, cleaningUp bool) *Owner {
-	id := ID{Kind: gvk.GroupKind(), Key: types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}}
-	o := &Owner{
-		ID:     id,
-		Object: obj,
-		GVK:    gvk,
-		Phase:  Terminating,
-		Set:    Hash([]byte(string(obj.GetUID()) + "/" + fieldOwner)),
-	}
-
-	switch {
-	case obj.GetDeletionTimestamp() == nil:
-		o.Phase = Active
-	case slices.Contains(obj.GetFinalizers(), metav1.FinalizerOrphanDependents):
-		o.Phase = Orphaning
-	case slices.Contains(obj.GetFinalizers(), metav1.FinalizerDeleteDependents):
-		o.Phase = Foreground
-	case cleaningUp:
-		o.Phase = CleaningUp
-	}
-	return o
-}
-
-// Is reports whether ref refers to the owner. If both UIDs are empty, which is the default with a
-// fake client, the kind and name decide.
-func (o *Owner) Is(ref metav1.OwnerReference) bool {
-	return ref.UID == o.Object.GetUID() && (ref.UID != "" || o.isNamedBy(ref))
-}
-
-// Others returns the references of obj to other owners, or nil.
-func (o *Owner) Others(obj metav1.Object) (others []metav1.OwnerReference) {
-	for _, ref := range obj.GetOwnerReferences() {
-		if !o.Is(ref) {
-			others = append(others, ref)
-		}
-	}
-	return others
-}
-
-func (o *Owner) isNamedBy(ref metav1.OwnerReference) bool {
-	return ref.Name == o.Key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == o.Kind
-}
-
-// A Child identifies an existing or desired child of an owner.
-type Child struct {
-	ID
-	Owner *Owner
-	Label string // the value of OwnerLabel
-
-	// Elsewhere is set if the owner is namespaced, and the child is cluster-scoped or in another
-	// namespace. Kubernetes does not allow an owner reference in that case.
-	Elsewhere bool
-}
-
-// Child returns the owner's child with the given ID, and computes its OwnerLabel.
+// This file finds out who owns the stored object that has a child's name. A child carries up to
+// three marks:
 //
-// The label stays valid after a restore from a backup, because the hash covers no UID, and covers
-// the two namespaces only if they differ. It does cover the child's kind and name, so the label
-// proves nothing when it is copied to another object.
-func (o *Owner) Child(id ID) Child {
-	ownerNamespace, childNamespace := o.Key.Namespace, id.Key.Namespace
-	elsewhere := ownerNamespace != "" && ownerNamespace != childNamespace
-	if ownerNamespace == childNamespace {
-		ownerNamespace, childNamespace = "", ""
-	}
-
-	label := Hash(fmt.Appendf(nil, "%s/%s/%s/%s/%s/%s", o.Kind, ownerNamespace, o.Key.Name, id.Kind, childNamespace, id.Key.Name))
-	return Child{ID: id, Owner: o, Label: label, Elsewhere: elsewhere}
-}
+//   - The controller reference names the owner by its UID. A retained child has none, because it
+//     must outlive the owner. Nor has a child that is Elsewhere, that is, outside the owner's
+//     namespace, where Kubernetes allows no such reference.
+//   - OwnerLabel is a hash of the names of the owner and the child. It has no UID in it, so it still
+//     matches after the owner was deleted and created again.
+//   - SetLabel is a hash of the owner's UID and the name of the set, which is the group of children
+//     that are applied and pruned together. A retained child has the value RetainedSet instead.
+//
+// The marks are trusted in that order. If the object has a controller, that decides. Otherwise
+// OwnerLabel says whose child the object is, and SetLabel says what has become of it.
 
 // Class describes how a stored object relates to the owner.
 type Class int
@@ -143,25 +29,36 @@ type Class int
 const (
 	// Missing means that no object has the child's name.
 	Missing Class = iota
-	// An Owned object is controlled by the owner or, if it is Elsewhere, has the set's labels.
+
+	// An Owned object is a current child. The owner is its controller or, if it is Elsewhere, it has
+	// both labels.
 	Owned
+
 	// A Retained object was kept by the rule Retain, for this owner or an earlier one of its name.
 	Retained
-	// An Orphaned object has no controller. Either it has this child's OwnerLabel from an earlier
-	// owner or another set, or its only owner reference is to this owner.
+
+	// An Orphaned object is a former child without a controller. For example, an earlier owner of
+	// the same name has left it behind.
 	Orphaned
-	// A Released object has the set's labels, but somebody has removed its controller reference.
+
+	// A Released object was taken away from this very owner. It still has both labels, but a person
+	// or the garbage collector has removed its controller reference.
 	Released
-	// An Unowned object has neither a controller nor an OwnerLabel.
+
+	// An Unowned object shows no sign of being anybody's child.
 	Unowned
+
 	// An InvalidRef object was created as this child, but with a controller reference that is not
 	// allowed because the child is Elsewhere.
 	InvalidRef
+
 	// A Garbage object is controlled by an earlier owner of the same name, so the garbage collector
 	// will delete it.
 	Garbage
-	// A Foreign object has another controller.
+
+	// A Foreign object has a controller, and is not this child.
 	Foreign
+
 	// A ForeignLabel object has no controller, but the OwnerLabel of another owner or child.
 	ForeignLabel
 )
@@ -185,48 +82,149 @@ func (c Child) Classify(obj metav1.Object) Stored {
 		return Stored{}
 	}
 
-	labels, refs := obj.GetLabels(), obj.GetOwnerReferences()
-	setLabel, ownerLabel := labels[SetLabel], labels[OwnerLabel]
-	inSet, labelMatches := setLabel == c.Owner.Set, ownerLabel == c.Label
-	controller := metav1.GetControllerOfNoCopy(obj)
-	controlled := controller != nil && c.Owner.Is(*controller)
+	labels := obj.GetLabels()
+	m := storedMarks{
+		child:         c,
+		references:    obj.GetOwnerReferences(),
+		controllerRef: metav1.GetControllerOfNoCopy(obj),
+		ownerLabel:    labels[OwnerLabel],
+		setLabel:      labels[SetLabel],
+	}
+	class := m.class()
 
-	s := Stored{
+	return Stored{
+		Class:            class,
 		Terminating:      obj.GetDeletionTimestamp() != nil,
-		Referenced:       slices.ContainsFunc(refs, c.Owner.Is),
-		FirstApply:       setLabel == "" || (controlled && !inSet && setLabel != RetainedSet),
+		Referenced:       m.refersToOwner(),
+		Marked:           m.areCompleteFor(class),
+		Copy:             class == Owned && m.hasCopiedOwnerLabel(),
+		FirstApply:       m.isNewToSet(),
 		UnfinishedRepair: slices.ContainsFunc(obj.GetManagedFields(), isRepair),
 	}
-
-	// An object outside the set counts as a former child if it has the right OwnerLabel, or if it
-	// has none and the owner is its only owner.
-	wasChild := !inSet && (labelMatches || (ownerLabel == "" && s.Referenced && len(refs) == 1))
-	switch {
-	case controlled && !c.Elsewhere:
-		s.Class, s.Marked = Owned, inSet && labelMatches
-		// A child written by Wherry 0.4.0 must not look like a copy. It has no OwnerLabel, or has
-		// the owner's own if the program passes the owner's labels on.
-		s.Copy = !labelMatches && ownerLabel != "" && ownerLabel != c.Owner.Object.GetLabels()[OwnerLabel]
-	case controlled && wasChild:
-		s.Class = InvalidRef
-	case controller != nil && c.Owner.isNamedBy(*controller) && !c.Elsewhere:
-		s.Class = Garbage
-	case controller != nil:
-		s.Class = Foreign
-	case ownerLabel != "" && !labelMatches:
-		s.Class = ForeignLabel
-	case labelMatches && inSet && c.Elsewhere:
-		s.Class, s.Marked = Owned, !s.Referenced
-	case labelMatches && inSet:
-		s.Class = Released
-	case labelMatches && setLabel == RetainedSet:
-		s.Class, s.Marked = Retained, !s.Referenced
-	case wasChild:
-		s.Class = Orphaned
-	default:
-		s.Class = Unowned
-	}
-	return s
 }
+
+// storedMarks holds the references and labels of a stored object, to compare them with the child.
+type storedMarks struct {
+	child         Child
+	references    []metav1.OwnerReference
+	controllerRef *metav1.OwnerReference // nil if the object has no controller
+	ownerLabel    string
+	setLabel      string
+}
+
+// class lets the most trusted mark that the object has decide.
+func (m storedMarks) class() Class {
+	switch {
+	case m.controllerRef != nil:
+		return m.classByController()
+	case m.hasOwnerLabel():
+		return m.classByLabels()
+	case m.isFormerChild():
+		return Orphaned
+	default:
+		return Unowned
+	}
+}
+
+// classByController returns the class of an object that has a controller.
+func (m storedMarks) classByController() Class {
+	// In another namespace, even a reference with the owner's UID does not make a child, and one
+	// with only its name means a different object.
+	if m.child.Elsewhere {
+		if m.isControlledByOwner() && m.isFormerChild() {
+			return InvalidRef
+		}
+		return Foreign
+	}
+
+	switch {
+	case m.isControlledByOwner():
+		return Owned
+	case m.child.Owner.isNamedBy(*m.controllerRef): // but with another UID
+		return Garbage
+	default:
+		return Foreign
+	}
+}
+
+// classByLabels returns the class of an object that has an OwnerLabel, but no controller.
+func (m storedMarks) classByLabels() Class {
+	if !m.ownerLabelMatches() {
+		return ForeignLabel
+	}
+
+	switch m.setLabel {
+	case m.child.Owner.Set:
+		if m.child.Elsewhere {
+			return Owned // the labels are all that such a child can have
+		}
+		return Released
+	case RetainedSet:
+		return Retained
+	default:
+		return Orphaned
+	}
+}
+
+// isFormerChild reports whether the object was written as this child, but not by this set.
+func (m storedMarks) isFormerChild() bool {
+	if m.isInSet() {
+		return false
+	}
+	if m.hasOwnerLabel() {
+		return m.ownerLabelMatches()
+	}
+
+	// The operator may have created the object before it used package keep. An object that it shares
+	// with other owners does not count.
+	return m.refersToOwner() && len(m.references) == 1
+}
+
+// areCompleteFor reports whether the object has exactly the marks that a child of its class gets.
+func (m storedMarks) areCompleteFor(class Class) bool {
+	if class != Owned && class != Retained {
+		return false
+	}
+
+	// The marks that have decided the class are right, so only the others need a check.
+	if m.isControlledByOwner() {
+		return m.isInSet() && m.ownerLabelMatches()
+	}
+	return !m.refersToOwner()
+}
+
+// hasCopiedOwnerLabel reports whether somebody has copied the OwnerLabel from another child.
+func (m storedMarks) hasCopiedOwnerLabel() bool {
+	if !m.hasOwnerLabel() || m.ownerLabelMatches() {
+		return false
+	}
+
+	// Wherry 0.4.0 set no OwnerLabel. A child from that release can have the label of its owner, if
+	// the program passes the owner's labels on. That does not make it a copy.
+	return m.ownerLabel != m.child.Owner.Object.GetLabels()[OwnerLabel]
+}
+
+// isNewToSet reports whether the object has yet to get its first apply from this set.
+func (m storedMarks) isNewToSet() bool {
+	switch m.setLabel {
+	case "":
+		return true // each apply sets the label
+	case m.child.Owner.Set, RetainedSet:
+		return false
+	default:
+		// On a current child, the label comes from another set, or was passed on from the owner.
+		// Otherwise this set may have applied the object for an earlier owner, whose UID differed.
+		return m.isControlledByOwner()
+	}
+}
+
+func (m storedMarks) isControlledByOwner() bool {
+	return m.controllerRef != nil && m.child.Owner.Is(*m.controllerRef)
+}
+
+func (m storedMarks) refersToOwner() bool     { return slices.ContainsFunc(m.references, m.child.Owner.Is) }
+func (m storedMarks) hasOwnerLabel() bool     { return m.ownerLabel != "" }
+func (m storedMarks) ownerLabelMatches() bool { return m.ownerLabel == m.child.Label }
+func (m storedMarks) isInSet() bool           { return m.setLabel == m.child.Owner.Set }
 
 func isRepair(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == RepairManager }

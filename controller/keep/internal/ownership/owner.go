@@ -1,0 +1,152 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package ownership
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/internal/testcontract"
+)
+
+// This file identifies an owner and its children, and computes the two labels that each child gets.
+// The owner is the object that is being reconciled, and its children are the objects that the
+// operator applies for it.
+
+// These names are stored in clusters, as are the hashes in the labels, so neither may change.
+const (
+	// SetLabel is used to list a set: the children of one owner and FieldOwner. It does not prove
+	// ownership, because other controllers copy labels. Its name is "wherry.dev/children", and is
+	// declared in a package that operatortest can import too.
+	SetLabel = testcontract.ChildrenLabel
+
+	// OwnerLabel identifies the owner of a child that has no controller reference.
+	OwnerLabel = "wherry.dev/owner"
+
+	// RetainedSet is the value of SetLabel on retained children. No set has this value, so no set
+	// prunes them.
+	RetainedSet = "retained"
+
+	// RepairManager is the field manager that resets fields which make an apply invalid. The set
+	// takes its fields over right afterwards, so an entry in managedFields means that a repair was
+	// interrupted.
+	RepairManager = "wherry-repair"
+)
+
+// Hash returns a hash of data that is a valid label value.
+func Hash(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:16])
+}
+
+// Phase says how far the deletion of an owner has progressed.
+type Phase int
+
+const (
+	Active      Phase = iota // the owner is not being deleted
+	Terminating              // its deletion is waiting for finalizers
+	CleaningUp               // like Terminating, but the caller is its finalizer's clean-up
+	Foreground               // the garbage collector is deleting its children
+	Orphaning                // the garbage collector is orphaning its children
+)
+
+// ID names an object in any version of its kind.
+type ID = applied.Child
+
+// Owner is the owner of one set of children.
+type Owner struct {
+	ID
+	Object metav1.Object
+	GVK    schema.GroupVersionKind
+	Phase  Phase
+	Set    string // the value of SetLabel
+}
+
+// NewOwner returns obj as the owner of the set named fieldOwner. cleaningUp says whether the caller
+// is the clean-up function of obj's finalizer.
+func NewOwner(obj metav1.Object, gvk schema.GroupVersionKind, fieldOwner string, cleaningUp bool) *Owner {
+	key := types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}
+	return &Owner{
+		ID:     ID{Kind: gvk.GroupKind(), Key: key},
+		Object: obj,
+		GVK:    gvk,
+		Phase:  phaseOf(obj, cleaningUp),
+		Set:    Hash([]byte(string(obj.GetUID()) + "/" + fieldOwner)),
+	}
+}
+
+// phaseOf returns the phase of owner. The API server adds one of the garbage collector's finalizers
+// if a deletion has the propagation policy Orphan or Foreground.
+func phaseOf(owner metav1.Object, cleaningUp bool) Phase {
+	switch {
+	case owner.GetDeletionTimestamp() == nil:
+		return Active
+	case slices.Contains(owner.GetFinalizers(), metav1.FinalizerOrphanDependents):
+		return Orphaning
+	case slices.Contains(owner.GetFinalizers(), metav1.FinalizerDeleteDependents):
+		return Foreground
+	case cleaningUp:
+		return CleaningUp
+	default:
+		return Terminating
+	}
+}
+
+// Is reports whether ref refers to the owner. If both UIDs are empty, which is the default with a
+// fake client, the kind and name decide.
+func (o *Owner) Is(ref metav1.OwnerReference) bool {
+	if ref.UID != o.Object.GetUID() {
+		return false
+	}
+	return ref.UID != "" || o.isNamedBy(ref)
+}
+
+// Others returns the references of obj to other owners, or nil.
+func (o *Owner) Others(obj metav1.Object) (others []metav1.OwnerReference) {
+	for _, ref := range obj.GetOwnerReferences() {
+		if !o.Is(ref) {
+			others = append(others, ref)
+		}
+	}
+	return others
+}
+
+// isNamedBy reports whether ref has the kind and the name of the owner, whatever its UID.
+func (o *Owner) isNamedBy(ref metav1.OwnerReference) bool {
+	return ref.Name == o.Key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == o.Kind
+}
+
+// A Child identifies an existing or desired child of an owner.
+type Child struct {
+	ID
+	Owner *Owner
+	Label string // the value of OwnerLabel
+
+	// Elsewhere is set if the owner is namespaced, and the child is cluster-scoped or in another
+	// namespace. Kubernetes does not allow an owner reference in that case.
+	Elsewhere bool
+}
+
+// Child returns the owner's child with the given ID, and computes its OwnerLabel.
+//
+// The label stays valid after a restore from a backup, because the hash covers no UID, and covers
+// the two namespaces only if they differ. It does cover the child's kind and name, so the label
+// proves nothing when it is copied to another object.
+func (o *Owner) Child(id ID) Child {
+	ownerNamespace, childNamespace := o.Key.Namespace, id.Key.Namespace
+	elsewhere := ownerNamespace != "" && ownerNamespace != childNamespace
+	if ownerNamespace == childNamespace {
+		ownerNamespace, childNamespace = "", ""
+	}
+
+	label := Hash(fmt.Appendf(nil, "%s/%s/%s/%s/%s/%s", o.Kind, ownerNamespace, o.Key.Name, id.Kind, childNamespace, id.Key.Name))
+	return Child{ID: id, Owner: o, Label: label, Elsewhere: elsewhere}
+}
