@@ -1,0 +1,160 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+// This file has the steps of one call of Status: remember the object, run the work, set the
+// conditions from its result, and write the status. The work is the function that the operator has
+// passed to Status. It changes the object in memory, and may also write it to the API server.
+
+// A workFunc is the work, already bound to its object.
+type workFunc func(context.Context) (reconcile.Result, error)
+
+// A statusCall is one call of Status.
+type statusCall struct {
+	client client.Client
+	obj    client.Object
+	fields statusFields // points to the conditions and the observedGeneration in obj
+	before snapshot
+
+	// The work reaches these two through its context.
+	calls       *finalizerCalls // what Finalizer and SaveStatus have recorded
+	readyReason *readyReason    // what SetReadyReason has set
+}
+
+// A snapshot holds what the object had before the work.
+type snapshot struct {
+	status          jsontree.Object
+	conditions      []metav1.Condition
+	resourceVersion string
+
+	// generation is the one that the conditions will describe. If the work writes the object, the
+	// response may bring a newer generation, which has not been reconciled.
+	generation int64
+}
+
+// A workResult says how the work has ended: it has succeeded, is waiting, or has failed.
+type workResult struct {
+	result      reconcile.Result
+	returnedErr error         // the error of the work, which may be only Waiting
+	failure     error         // returnedErr, unless that is only Waiting
+	state       outcome.State // what returnedErr means for the conditions
+}
+
+func (w workResult) hasSucceeded() bool { return w.returnedErr == nil }
+func (w workResult) hasFailed() bool    { return w.failure != nil }
+func (w workResult) isWaiting() bool    { return !w.hasSucceeded() && !w.hasFailed() }
+
+// willBeRetried reports whether the work has failed with an error that the controller retries.
+func (w workResult) willBeRetried() bool {
+	return w.hasFailed() && !controller.Terminal.Matches(w.failure)
+}
+
+// newStatusCall checks that Status can be used with obj, and takes the snapshot.
+func newStatusCall(c client.Client, obj client.Object) (statusCall, error) {
+	fields, err := statusFieldsOf(obj)
+	if err != nil {
+		return statusCall{}, err
+	}
+	if obj.GetResourceVersion() == "" {
+		return statusCall{}, errors.New("keep.Status: the object has no resourceVersion: read it with the client first")
+	}
+
+	status, err := statusTreeOf(obj)
+	if err != nil {
+		return statusCall{}, err
+	}
+	before := snapshot{
+		status:          status,
+		conditions:      slices.Clone(*fields.conditions),
+		resourceVersion: obj.GetResourceVersion(),
+		generation:      obj.GetGeneration(),
+	}
+
+	return statusCall{
+		client:      c,
+		obj:         obj,
+		fields:      fields,
+		before:      before,
+		calls:       newFinalizerCalls(obj, before.conditions),
+		readyReason: &readyReason{},
+	}, nil
+}
+
+// runWork calls work. If that panics, it reports the panic in the status, and lets it go on.
+func (s *statusCall) runWork(ctx context.Context, work workFunc) workResult {
+	workCtx := applied.Ensure(ctx) // lets several calls of Children.Apply check each other
+	workCtx = s.readyReason.into(workCtx)
+	workCtx = context.WithValue(workCtx, finalizerCallsKey{}, s.calls)
+
+	// A panic is detected without recover, so that it keeps its value and its stack.
+	hasReturned := false
+	defer func() {
+		if !hasReturned {
+			reportPanic(ctx, s.client, s.obj)
+		}
+	}()
+	result, workErr := work(workCtx)
+	hasReturned = true
+
+	// If the work has written obj, the response may have replaced the struct with the conditions.
+	if fields, err := statusFieldsOf(s.obj); err == nil {
+		s.fields = fields
+	}
+
+	state, failure := outcome.Of(workErr, s.isDeleting())
+	return workResult{result: result, returnedErr: workErr, failure: failure, state: state}
+}
+
+// setConditions sets Ready, Reconciling and Stalled in memory, except after a conflict. It then
+// corrects what the server would reject in any changed condition, such as an overlong message.
+func (s *statusCall) setConditions(ctx context.Context, done workResult) {
+	if !done.state.IsConflict() {
+		state := s.stateToReport(done)
+		if s.isDeleting() && done.hasSucceeded() {
+			showWait(ctx, state) // the deletion now waits only for other finalizers
+		}
+		s.fields.report(state, s.before.generation, s.before.conditions)
+	}
+
+	workHasWritten := s.obj.GetResourceVersion() != s.before.resourceVersion
+	s.fields.normalizeChanged(s.before.conditions, workHasWritten)
+}
+
+// stateToReport completes the reason and the message of the work's state.
+func (s *statusCall) stateToReport(done workResult) outcome.State {
+	state := done.state
+
+	// Name the finalizers that hold a deletion up. After a failure, the message has a better cause.
+	if s.isDeleting() && !done.hasFailed() {
+		state.Message = s.calls.explainDeletion(state.Message, s.obj.GetFinalizers())
+	}
+	return s.readyReason.addTo(state)
+}
+
+// write stores the status if it has changed. Changes of only messages are rate limited: write may
+// then store nothing, and return how long they have to wait.
+func (s *statusCall) write(ctx context.Context) (postponedBy time.Duration, err error) {
+	return writeStatus(ctx, s.client, s.obj, s.before.status, s.before.resourceVersion)
+}
+
+func (s *statusCall) isDeleting() bool { return s.obj.GetDeletionTimestamp() != nil }
+
+// isGone reports whether a deleted object has lost its last finalizer.
+func (s *statusCall) isGone() bool { return s.isDeleting() && len(s.obj.GetFinalizers()) == 0 }
