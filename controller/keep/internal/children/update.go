@@ -1,0 +1,151 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package children
+
+import (
+	"context"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
+	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
+)
+
+// This file writes a child that already exists. current is always the stored object, as it was read.
+//
+// An update is a server-side apply. It carries the UID of current, so it cannot hit another object
+// of that name. Usually it also carries the resourceVersion as an optimistic lock, which comes from
+// one of two places:
+//
+//   - bodyFor puts it into the body if the apply would be wrong without it, as in an adoption.
+//   - lockFor adds it to other applies, as a guard against a rare race. This lock is kept apart from
+//     the body, so that the client still recognizes a repeated apply, and can skip it.
+
+// updateOrRepair updates the child. If the server rejects that, it tries to repair or replace it.
+func (a *applier) updateOrRepair(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
+	err := a.update(ctx, current, state, mode)
+	if rejection.Is(err) {
+		err = a.handleRejection(ctx, current, err)
+	}
+	if err != nil {
+		return err
+	}
+
+	// A retained child must not refer to the owner, but an apply cannot remove an owner reference
+	// that another field manager has written. The merge patch of mark can.
+	if a.rules.Retain && a.caseOf(a.object).OnRetain() == ownership.Mark {
+		return refusedIfRejected(a.mark(ctx, a.object))
+	}
+	return nil
+}
+
+// update applies the child over current, and fills the caller's object with the response.
+func (a *applier) update(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
+	body, err := a.bodyFor(current, state)
+	if err != nil {
+		return err
+	}
+
+	// The server would accept this apply but leave the Service headless, so reject it here.
+	if a.Kind == kinds.Service && a.manifest.StaysHeadless(current) {
+		return rejection.Headless(a.Key.Name)
+	}
+
+	sent, err := a.writer.apply(ctx, a.object, body, a.lockFor(current), mode)
+	a.conflicted = apierrors.IsConflict(err)
+	if err != nil {
+		return err
+	}
+
+	// A skipped apply is answered from the cache, so a difference would be somebody else's write.
+	if sent {
+		a.writer.recordUpdate(current, a.object)
+	}
+
+	if !kinds.IsBuiltIn(a.Kind) && jsontree.HasEmptyObject(body.Object) {
+		return a.restoreEmptied(ctx)
+	}
+	return nil
+}
+
+// bodyFor returns the body of the server-side apply that brings current to the desired state.
+func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructured.Unstructured, error) {
+	return c.manifest.UpdateBody(current, c.writer.fieldOwner, state.NeedsLock())
+}
+
+// lockFor returns the resourceVersion that an apply over current must require even if its body has
+// none, or noLock.
+//
+// The garbage collector may just have orphaned the child, by removing its reference to a deleted
+// owner. An apply without a lock would bring that reference back, and the child would be deleted.
+func (a *applier) lockFor(current client.Object) string {
+	// A retained child gets no such reference. It needs the lock only if changes are recorded for
+	// OnChange: after a stale read, somebody else's write would be reported as ours.
+	isFromCache := a.liveTries == 0
+	mayMisreportChange := a.writer.changes != nil && isFromCache
+	if a.rules.Retain && !mayMisreportChange {
+		return noLock
+	}
+
+	// With the lock, a child whose status changes all the time might never be updated. So the last
+	// attempt takes the risk, unless data could be lost.
+	isLastAttempt := a.liveTries == maxTries
+	hasData := kinds.HoldsData(a.Kind) || a.Kind == kinds.Secret
+	if isLastAttempt && !hasData {
+		return noLock
+	}
+	return current.GetResourceVersion()
+}
+
+// restoreEmptied applies the child a second time if the server has stored null where the manifest
+// has an object. That happens when an apply removes the last field of an object in the free-form
+// JSON of a custom resource.
+func (a *applier) restoreEmptied(ctx context.Context) error {
+	current := a.object // it has the response to the first apply
+	content, err := jsontree.Of(current)
+	if err != nil {
+		return err
+	}
+	if !jsontree.HasNullForObject(content, a.manifest.Object) {
+		return nil
+	}
+
+	body, err := a.bodyFor(current, a.caseOf(current))
+	if err != nil {
+		return err
+	}
+	return a.applyInPlace(ctx, current, body)
+}
+
+// applyInPlace applies body over current, and fills current with the response.
+func (a *applier) applyInPlace(ctx context.Context, current client.Object, body *unstructured.Unstructured) error {
+	old := a.writer.remember(current)
+	sent, err := a.writer.apply(ctx, current, body, a.lockFor(current), alwaysSend)
+	if sent && err == nil {
+		a.writer.recordUpdate(old, current)
+	}
+	return err
+}
+
+// markOnce turns current into a child with the rule Once. The content of such a child is never
+// updated, so it gets only its labels and its owner reference.
+func (c *child) markOnce(ctx context.Context, current client.Object) error {
+	if c.Kind == kinds.Job {
+		// An earlier release of the operator may have set a TTL. Remove it, or the finished Job
+		// would be deleted, and the next apply would run it again.
+		if err := c.merge(ctx, current, jsontree.Object{"spec": jsontree.Object{kinds.JobTTL: nil}}); err != nil {
+			return err
+		}
+	}
+
+	if err := c.mark(ctx, current); err != nil {
+		return err
+	}
+	c.fill(current)
+	return nil
+}
