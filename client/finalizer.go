@@ -79,8 +79,8 @@ func changeFinalizers(
 	}
 }
 
-// rereadSameObject fills obj with its current state. It returns NotFound if obj was deleted, even if
-// another object has taken its name. After an error, obj is as it was before.
+// rereadSameObject fills obj with its current state. It returns NotFound if obj was deleted, even
+// if another object has taken its name. After an error, obj is as it was before.
 func rereadSameObject(ctx context.Context, reader Reader, obj Object) error {
 	// A shallow copy is enough, because a read replaces all fields of obj. DeepCopyObject would
 	// panic on an unstructured object that holds an int.

@@ -28,7 +28,8 @@ const (
 	// restarting fails just like one that crashes on this status.
 	possiblyTheStatus
 
-	// certainlyTheStatus means that the API server itself has found the status invalid or too large.
+	// certainlyTheStatus means that the API server itself has found the status invalid or too
+	// large.
 	certainlyTheStatus
 )
 

@@ -190,7 +190,8 @@ func TestDenialWith404OfADryRunSkipsNoCleanUp(t *testing.T) {
 	f.wantExists(f.site)
 }
 
-// If Delete took the child for missing, it would succeed and leave the child to the garbage collector.
+// If Delete took the child for missing, it would succeed and leave the child to the garbage
+// collector.
 func TestDenialWith404OfADryRunLosesNoRetainedChild(t *testing.T) {
 	f := newFixture(t)
 	child := f.mustApplyChild(secretYAML)

@@ -16,15 +16,16 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// This file writes a child that already exists. current is always the stored object, as it was read.
+// This file writes a child that already exists. current is always the stored object, as it was
+// read.
 //
 // An update is a server-side apply. It carries the UID of current, so it cannot hit another object
 // of that name. Usually it also carries the resourceVersion as an optimistic lock, which comes from
 // one of two places:
 //
 //   - bodyFor puts it into the body if the apply would be wrong without it, as in an adoption.
-//   - lockFor adds it to other applies, as a guard against a rare race. This lock is kept apart from
-//     the body, so that the client still recognizes a repeated apply, and can skip it.
+//   - lockFor adds it to other applies, as a guard against a rare race. This lock is kept apart
+//     from the body, so that the client still recognizes a repeated apply, and can skip it.
 
 // updateOrRepair updates the child. If the server rejects that, it tries to repair or replace it.
 func (a *applier) updateOrRepair(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {

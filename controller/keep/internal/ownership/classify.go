@@ -15,8 +15,8 @@ import (
 //   - The controller reference names the owner by its UID. A retained child has none, because it
 //     must outlive the owner. Nor has a child that is Elsewhere, that is, outside the owner's
 //     namespace, where Kubernetes allows no such reference.
-//   - OwnerLabel is a hash of the names of the owner and the child. It has no UID in it, so it still
-//     matches after the owner was deleted and created again.
+//   - OwnerLabel is a hash of the names of the owner and the child. It has no UID in it, so it
+//     still matches after the owner was deleted and created again.
 //   - SetLabel is a hash of the owner's UID and the name of the set, which is the group of children
 //     that are applied and pruned together. A retained child has the value RetainedSet instead.
 //
@@ -30,8 +30,8 @@ const (
 	// Missing means that no object has the child's name.
 	Missing Class = iota
 
-	// An Owned object is a current child. The owner is its controller or, if it is Elsewhere, it has
-	// both labels.
+	// An Owned object is a current child. The owner is its controller or, if it is Elsewhere, it
+	// has both labels.
 	Owned
 
 	// A Retained object was kept by the rule Retain, for this owner or an earlier one of its name.
@@ -175,8 +175,8 @@ func (m storedMarks) isFormerChild() bool {
 		return m.ownerLabelMatches()
 	}
 
-	// The operator may have created the object before it used package keep. An object that it shares
-	// with other owners does not count.
+	// The operator may have created the object before it used package keep. An object that it
+	// shares with other owners does not count.
 	return m.refersToOwner() && len(m.references) == 1
 }
 

@@ -52,7 +52,8 @@ func WithoutValues(err error, versions ...jsontree.Object) error {
 	return &redactedError{error: err, text: text}
 }
 
-// redactor returns a Replacer that redacts the values of a Secret in plain, escaped and base64 form.
+// redactor returns a Replacer that redacts the values of a Secret in plain, escaped and base64
+// form.
 func redactor(versions []jsontree.Object) *strings.Replacer {
 	var values, forms []string
 	for _, secret := range versions {
