@@ -14,12 +14,12 @@ import (
 
 // incompleteSchemes returns advice that lists the places where a scheme is built that may lack the
 // old or the promoted version after switchCode. Such code compiles, and only fails at run time.
-func (m promotion) incompleteSchemes() (advice string, err error) {
-	files, err := m.p.GoFiles()
+func (p promotion) incompleteSchemes() (advice string, err error) {
+	files, err := p.project.GoFiles()
 	if err != nil {
 		return "", err
 	}
-	files = slices.DeleteFunc(files, func(file *gosource.File) bool { return m.staysAsItIs(file.Name) })
+	files = slices.DeleteFunc(files, func(file *gosource.File) bool { return p.isTiedToVersion(file.Name) })
 
 	var places []string
 	report := func(file *gosource.File, refs []gosource.Reference, missingVersion project.Values) {
@@ -32,18 +32,19 @@ func (m promotion) incompleteSchemes() (advice string, err error) {
 		packageFiles := slices.DeleteFunc(slices.Clone(files), func(other *gosource.File) bool {
 			return path.Dir(other.Name) != path.Dir(file.Name)
 		})
-		oldRefs, newRefs := registrations(file, m.from), registrations(file, m.to)
+		oldRefs, newRefs := registrations(file, p.from), registrations(file, p.to)
 
 		// Each registration of the old version should have one of the new version next to it,
 		// unless the file only uses kinds that remain in the old version.
-		isForOtherKinds := m.usesKindOf(file, m.from) && !m.usesKindOf(file, m.to)
-		if len(oldRefs) > len(newRefs) && !isForOtherKinds || m.lacksRegistration(packageFiles, m.to) {
-			report(file, oldRefs, m.to)
+		isForOtherKinds := p.usesKindOf(file, p.from) && !p.usesKindOf(file, p.to)
+		fileLacksNew := len(oldRefs) > len(newRefs) && !isForOtherKinds
+		if fileLacksNew || p.lacksRegistration(packageFiles, p.to) {
+			report(file, oldRefs, p.to)
 		}
 
 		// Conversely, the package may still use the old version, but no longer register it.
-		if m.lacksRegistration(packageFiles, m.from) {
-			report(file, newRefs, m.from)
+		if p.lacksRegistration(packageFiles, p.from) {
+			report(file, newRefs, p.from)
 		}
 	}
 	return change.Listing(`These schemes may be missing a version, which would cause the error "no kind is registered":`, places), nil
@@ -58,9 +59,9 @@ func registrations(file *gosource.File, v project.Values) []gosource.Reference {
 
 // usesKindOf reports whether file refers to any of the project's kinds, or to its list type, in v's
 // API package.
-func (m promotion) usesKindOf(file *gosource.File, v project.Values) bool {
+func (p promotion) usesKindOf(file *gosource.File, v project.Values) bool {
 	for _, ref := range file.References(v.APIPackage()) {
-		for _, r := range m.p.Config.InGroup(v.Group) {
+		for _, r := range p.project.Config.InGroup(v.Group) {
 			if ref.Name == r.Kind || ref.Name == r.Kind+"List" {
 				return true
 			}
@@ -71,8 +72,8 @@ func (m promotion) usesKindOf(file *gosource.File, v project.Values) bool {
 
 // lacksRegistration reports whether any of the files uses a kind from v's API package, while none
 // of them adds that package to a scheme.
-func (m promotion) lacksRegistration(files []*gosource.File, v project.Values) bool {
-	uses := func(file *gosource.File) bool { return m.usesKindOf(file, v) }
+func (p promotion) lacksRegistration(files []*gosource.File, v project.Values) bool {
+	uses := func(file *gosource.File) bool { return p.usesKindOf(file, v) }
 	registers := func(file *gosource.File) bool { return len(registrations(file, v)) > 0 }
 	return slices.ContainsFunc(files, uses) && !slices.ContainsFunc(files, registers)
 }

@@ -28,12 +28,12 @@ func matchesVersion(marker gosource.Marker, v project.Values) bool {
 //
 // The names of the webhooks do not change. cert-manager's CA injector co-owns each webhook by name,
 // so after a rename, server-side apply would leave an invalid stub under the old name.
-func (m promotion) switchWebhookMarkers() (advice string, err error) {
-	manifests, err := readManifests(m.p)
+func (p promotion) switchWebhookMarkers() (advice string, err error) {
+	manifests, err := readManifests(p.project)
 	if err != nil {
 		return "", err
 	}
-	files, err := m.p.GoFiles()
+	files, err := p.project.GoFiles()
 	if err != nil {
 		return "", err
 	}
@@ -41,7 +41,7 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 	// switchValue returns the new value, and also notes the manifests that mention a changed path.
 	var stalePaths []string
 	switchValue := func(marker gosource.Marker, key, value string) string {
-		newValue := m.switchedValue(marker, key, value)
+		newValue := p.switchedValue(marker, key, value)
 		for name, text := range manifests {
 			if key == "path" && newValue != value && hasWord(string(text), strings.TrimPrefix(value, "/")) {
 				stalePaths = append(stalePaths, name+": "+value+" is now "+newValue)
@@ -50,30 +50,30 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 		return newValue
 	}
 
-	for _, file := range slices.DeleteFunc(files, func(file *gosource.File) bool { return m.staysAsItIs(file.Name) }) {
+	for _, file := range slices.DeleteFunc(files, func(file *gosource.File) bool { return p.isTiedToVersion(file.Name) }) {
 		err := file.EditMarkers(webhookMarker, switchValue)
 		if err != nil {
 			return "", err
 		}
-		m.p.Files.Write(file.Name, file.Bytes())
+		p.project.Files.Write(file.Name, file.Bytes())
 	}
 	return change.Listing("These files still use an old webhook path. Update them before you deploy:", stalePaths), nil
 }
 
 // switchedValue returns the value that an argument of a webhook marker has after the promotion.
-func (m promotion) switchedValue(marker gosource.Marker, key, value string) string {
-	if !matchesVersion(marker, m.from) {
+func (p promotion) switchedValue(marker gosource.Marker, key, value string) string {
+	if !matchesVersion(marker, p.from) {
 		return value
 	}
 
 	// Change a path only if it has the default form. A custom path also appears in the Go code, and
 	// the two must keep matching.
-	prefix, isDefaultPath := strings.CutSuffix(value, "-"+m.from.Version+"-"+m.from.Lower)
+	prefix, isDefaultPath := strings.CutSuffix(value, "-"+p.from.Version+"-"+p.from.Lower)
 	switch {
-	case key == "versions" && value == m.from.Version:
-		return m.to.Version
+	case key == "versions" && value == p.from.Version:
+		return p.to.Version
 	case key == "path" && isDefaultPath:
-		return prefix + "-" + m.to.Version + "-" + m.to.Lower
+		return prefix + "-" + p.to.Version + "-" + p.to.Lower
 	}
 	return value
 }
@@ -81,68 +81,69 @@ func (m promotion) switchedValue(marker gosource.Marker, key, value string) stri
 // moveWebhooks moves the kind's admission webhooks to the directory of the new version. If they
 // share code with other files in the old directory, it returns advice instead. That is harmless,
 // because webhooks work in any directory.
-func (m promotion) moveWebhooks() (advice string, err error) {
-	files, err := m.p.GoFolder(m.from.WebhookFolder())
-	if err != nil || m.keepWebhooks {
+func (p promotion) moveWebhooks() (advice string, err error) {
+	files, err := p.project.GoFolder(p.from.WebhookFolder())
+	if err != nil || p.keepWebhooks {
 		return "", err
 	}
 
-	if slices.ContainsFunc(gosource.Uses(files), func(u gosource.Use) bool { return m.isOfKind(u.File) != m.isOfKind(u.DeclaredIn) }) {
+	isSharedCode := func(u gosource.Use) bool { return p.isNamedAfterKind(u.File) != p.isNamedAfterKind(u.DeclaredIn) }
+	if slices.ContainsFunc(gosource.Uses(files), isSharedCode) {
 		return fmt.Sprintf("The webhooks use %s, but remain in %s because they share code with other files there.",
-			m.to.Version, m.from.WebhookFolder()), nil
+			p.to.Version, p.from.WebhookFolder()), nil
 	}
 
 	var movedNames []string
 	for _, file := range files {
-		if !m.isOfKind(file.Name) {
+		if !p.isNamedAfterKind(file.Name) {
 			continue
 		}
 		movedNames = append(movedNames, file.Declarations()...)
-		err := m.moveWebhookFile(file)
+		err := p.moveWebhookFile(file)
 		if err != nil {
 			return "", err
 		}
 	}
-	return "", m.followWebhooks(movedNames)
+	return "", p.followWebhooks(movedNames)
 }
 
 // moveWebhookFile moves one file, and updates its package clause and package comment.
-func (m promotion) moveWebhookFile(file *gosource.File) error {
-	name := path.Join(m.to.WebhookFolder(), path.Base(file.Name))
-	pkg := m.to.Version
+func (p promotion) moveWebhookFile(file *gosource.File) error {
+	name := path.Join(p.to.WebhookFolder(), path.Base(file.Name))
+	pkg := p.to.Version
 	if strings.HasSuffix(file.Package(), "_test") {
 		pkg += "_test"
 	}
 
-	m.p.Files.Remove(file.Name)
-	m.p.Files.SaveLike(name, file.Name)
+	p.project.Files.Remove(file.Name)
+	p.project.Files.SaveLike(name, file.Name)
 	return inOrder(
 		func() error { return file.SetPackage(pkg) },
 		func() error {
-			return file.ReplaceInComments("Package "+m.from.Version+" ", "Package "+m.to.Version+" ")
+			return file.ReplaceInComments("Package "+p.from.Version+" ", "Package "+p.to.Version+" ")
 		},
 		func() error {
-			return file.ReplaceInComments(" of "+m.from.APIFolder()+".", " of "+m.to.APIFolder()+".")
+			return file.ReplaceInComments(" of "+p.from.APIFolder()+".", " of "+p.to.APIFolder()+".")
 		},
-		func() error { return m.p.CreateGo(name, file) },
+		func() error { return p.project.CreateGo(name, file) },
 	)
 }
 
 // followWebhooks redirects all references to movedNames to the webhook package of the new version.
-func (m promotion) followWebhooks(movedNames []string) error {
-	files, err := m.p.GoFiles()
+func (p promotion) followWebhooks(movedNames []string) error {
+	files, err := p.project.GoFiles()
 	if err != nil {
 		return err
 	}
 
 	for _, file := range files {
-		move := gosource.Move{From: m.from.WebhookPackage(), To: m.to.WebhookPackage()}
-		move.As = file.ChooseImportName(move.To, m.to.WebhookAlias())
+		move := gosource.Move{From: p.from.WebhookPackage(), To: p.to.WebhookPackage()}
+		move.As = file.ChooseImportName(move.To, p.to.WebhookAlias())
 		err := file.Redirect(move, func(ref gosource.Reference) bool { return slices.Contains(movedNames, ref.Name) })
 		if err != nil {
 			return err
 		}
-		m.p.Files.Write(file.Name, file.Bytes())
+		p.project.Files.Write(file.Name, file.Bytes())
 	}
 	return nil
 }

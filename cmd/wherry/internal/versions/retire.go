@@ -53,7 +53,7 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 		return result, err
 	}
 
-	migrateCommand := "wherry migrate-storage " + old.Kind + p.Config.GroupFlag(old)
+	migrateCommand := migrateStorageCommand(p.Config, old)
 	result.Advice = append(r.advice, adviseOnPositions(p),
 		"This operator cannot read objects that are stored as "+v.Version+".",
 		fmt.Sprintf("Before you deploy it to a cluster, deploy a release that stores %s there, and run %s.",

@@ -82,6 +82,14 @@ func (s search) declaredNames(files []*gosource.File) (places []string) {
 	return places
 }
 
+// findFile returns the file with the given name, or nil.
+func findFile(files []*gosource.File, name string) *gosource.File {
+	if i := slices.IndexFunc(files, func(file *gosource.File) bool { return file.Name == name }); i >= 0 {
+		return files[i]
+	}
+	return nil
+}
+
 // inGoText returns the webhook markers and the strings in file that refer to the version.
 func (s search) inGoText(file *gosource.File) (places []string) {
 	for _, marker := range file.Markers(webhookMarker) {
@@ -149,7 +157,10 @@ func (s search) isOfThisKind(statementStrings, fileStrings []string) bool {
 // itself, or if they name the kind and none of the project's groups.
 func (s search) namesGroup(texts []string) bool {
 	hasAnyGroup := slices.ContainsFunc(s.p.Config.Groups(), func(group string) bool { return slices.Contains(texts, group) })
-	return slices.Contains(texts, s.v.Group) || s.namesKind(texts, s.v) && !hasAnyGroup
+	if slices.Contains(texts, s.v.Group) {
+		return true
+	}
+	return s.namesKind(texts, s.v) && !hasAnyGroup
 }
 
 // namesKind reports whether any of the texts has v's kind, list kind or plural as a whole word.
