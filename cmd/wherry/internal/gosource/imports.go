@@ -310,7 +310,8 @@ func (r Reference) statement() ast.Stmt {
 
 	assignment, isAssignment := statement.(*ast.AssignStmt)
 	_, isExprStmt := statement.(*ast.ExprStmt)
-	if isExprStmt || isAssignment && len(assignment.Lhs) == 1 && types.ExprString(assignment.Lhs[0]) == "_" {
+	discardsResult := isAssignment && len(assignment.Lhs) == 1 && types.ExprString(assignment.Lhs[0]) == "_"
+	if isExprStmt || discardsResult {
 		return statement
 	}
 	return nil

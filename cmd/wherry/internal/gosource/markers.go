@@ -25,7 +25,10 @@ func markerText(comment *ast.Comment) string {
 // isMarker reports whether comment is the named marker, with or without arguments.
 func isMarker(comment *ast.Comment, name string) bool {
 	rest, found := strings.CutPrefix(markerText(comment), name)
-	return found && (rest == "" || rest[0] == ':' || rest[0] == '=')
+	if !found {
+		return false
+	}
+	return rest == "" || rest[0] == ':' || rest[0] == '='
 }
 
 func (f *File) comments() (all []*ast.Comment) {

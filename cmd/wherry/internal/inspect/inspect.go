@@ -129,10 +129,10 @@ func (in *Inspection) EnvtestAdvice() string {
 func isForeignDir(files fs.FS, dir string) bool {
 	name := path.Base(dir)
 	mod, _ := fs.ReadFile(files, dir+"/go.mod") // most directories have none
-	return name[0] == '.' && name != ".github" ||
-		name[0] == '_' ||
-		slices.Contains([]string{"vendor", "testdata", "bin", "node_modules"}, name) ||
-		modfile.ModulePath(mod) == origin.Root
+	isHidden := name[0] == '.' && name != ".github"
+	isIgnoredByGo := name[0] == '_' || name == "testdata"
+	isToolOutput := slices.Contains([]string{"vendor", "bin", "node_modules"}, name)
+	return isHidden || isIgnoredByGo || isToolOutput || modfile.ModulePath(mod) == origin.Root
 }
 
 // scriptLines yields the place and text of each line of a file, skipping # comments.
@@ -182,8 +182,15 @@ func (in *Inspection) OldToolchains(mod *modfile.File) (found []string) {
 // list -m is safe only if it prints .Version and not .Replace.
 func readsReplacement(line string) bool {
 	has := func(part string) bool { return strings.Contains(line, part) }
-	return has("/controller-runtime") &&
-		(has("go.mod") || has("gomodver") || has(" list -m") && (has(".Replace") || !has(".Version")))
+	if !has("/controller-runtime") {
+		return false
+	}
+	if has("go.mod") || has("gomodver") {
+		return true
+	}
+
+	printsOnlyVersion := !has(".Replace") && has(".Version")
+	return has(" list -m") && !printsOnlyVersion
 }
 
 // OldToolchains returns a to-do item for each place in the project in dir, such as its Dockerfile,

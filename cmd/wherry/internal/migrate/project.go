@@ -208,9 +208,15 @@ func content(name string) ([]byte, error) {
 // setContent writes text to a file, or removes the file if text is nil. It does nothing if the file
 // is already in that state.
 func setContent(name string, text []byte) error {
-	// bytes.Equal alone would not distinguish a missing file (nil) from an empty one.
-	if current, err := content(name); err != nil || bytes.Equal(current, text) && (current == nil) == (text == nil) {
+	current, err := content(name)
+	if err != nil {
 		return err
+	}
+
+	// bytes.Equal alone would not distinguish a missing file (nil) from an empty one.
+	doesExist, shouldExist := current != nil, text != nil
+	if bytes.Equal(current, text) && doesExist == shouldExist {
+		return nil
 	}
 
 	if text == nil {

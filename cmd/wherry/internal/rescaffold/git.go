@@ -74,7 +74,10 @@ func (r repository) checkTracked(ctx context.Context, names []string) error {
 		"commit each as a regular file, or move it away:",
 		slices.DeleteFunc(names, func(name string) bool {
 			info, statErr := os.Lstat(filepath.Join(r.dir, name))
-			return statErr != nil || info.Mode().IsRegular() && slices.Contains(tracked, name)
+			if statErr != nil {
+				return true
+			}
+			return info.Mode().IsRegular() && slices.Contains(tracked, name)
 		}))
 }
 

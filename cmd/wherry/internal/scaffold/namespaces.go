@@ -162,7 +162,10 @@ func checkNamespaces(names []string) error {
 func checkNamespaced(config *project.Config) error {
 	for _, r := range config.Entries() {
 		k, isBuiltin := builtin(r.Kind)
-		if clusterScoped := r.HasAPI() && !r.API.Namespaced || r.Core && isBuiltin && !k.namespaced; clusterScoped && r.HasController() {
+		isOwnClusterKind := r.HasAPI() && !r.API.Namespaced
+		isBuiltinClusterKind := r.Core && isBuiltin && !k.namespaced
+		isClusterScoped := isOwnClusterKind || isBuiltinClusterKind
+		if isClusterScoped && r.HasController() {
 			return fmt.Errorf("%s is cluster-scoped, so a Role cannot allow its controller to watch it: "+
 				"install this operator with config/default", r.Kind)
 		}

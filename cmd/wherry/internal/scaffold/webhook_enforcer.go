@@ -66,6 +66,7 @@ func reachesPlatform(marker gosource.Marker, ownResources []resource.Resource) b
 		// Assume that a third-party kind is namespaced, because the marker does not give its scope.
 		// Namespaces count too, because a namespaceSelector is matched against their own labels.
 		k, isBuiltin := builtin(builtinLike(plural))
-		return !isOwn && (!isBuiltin || k.namespaced || k.Kind == "Namespace")
+		selectorApplies := !isBuiltin || k.namespaced || k.Kind == "Namespace"
+		return !isOwn && selectorApplies
 	})
 }

@@ -123,7 +123,8 @@ func checkNoWebhook(p *project.Project, k foreignKind) error {
 	for _, file := range files {
 		for _, marker := range file.Markers("webhook") {
 			groups := marker.Values("groups")
-			inGroup := slices.Contains(groups, k.QualifiedGroup()) || len(groups) == 0 && k.group == ""
+			bothInCoreGroup := len(groups) == 0 && k.group == ""
+			inGroup := slices.Contains(groups, k.QualifiedGroup()) || bothInCoreGroup
 			if inGroup && slices.Contains(marker.Values("resources"), k.Plural) {
 				return fmt.Errorf("%s already has webhooks: edit them in %s", k.Kind, file.Name)
 			}
@@ -148,7 +149,8 @@ func foreignWebhook(k foreignKind, namespace string) (w project.ForeignWebhook) 
 	// Where no exemption helps, admit writes during an outage. The operator depends on
 	// cluster-scoped objects such as Nodes and ClusterRoles, and it reaches the API server through
 	// endpoints in the namespace "default".
-	w.IgnoreFailure = k.Core && len(w.Exempt) == 0 || isBuiltin("Endpoints", "EndpointSlice")
+	isBuiltinWithoutExemption := k.Core && len(w.Exempt) == 0
+	w.IgnoreFailure = isBuiltinWithoutExemption || isBuiltin("Endpoints", "EndpointSlice")
 
 	// Note the subresources through which the spec can change.
 	switch {

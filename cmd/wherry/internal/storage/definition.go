@@ -73,7 +73,10 @@ func (d *definition) storageVersion() string {
 // but the storage version is old if it is not served, is deprecated, or is in storedVersions.
 func (d *definition) isOld(version string) bool {
 	current := d.versionsWith(func(v definedVersion) bool {
-		return v.Storage || v.Served && !v.Deprecated && !slices.Contains(d.Status.StoredVersions, v.Name)
+		if v.Storage {
+			return true
+		}
+		return v.Served && !v.Deprecated && !slices.Contains(d.Status.StoredVersions, v.Name)
 	})
 	return !slices.Contains(current, version)
 }

@@ -96,7 +96,7 @@ func (s source) itemLines(item *yaml.Node) (first, last int) {
 	for line, count := first+1, s.lineCount(); line <= count; line++ {
 		isDeeper := s.indent(line) > s.indent(first)
 		switch {
-		case s.isBlank(line) || s.isComment(line) && !isDeeper:
+		case s.isBlank(line) || (s.isComment(line) && !isDeeper):
 			// Such a line belongs to the item only if more of the item follows.
 		case isDeeper:
 			last = line
