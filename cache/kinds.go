@@ -229,7 +229,10 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 		synced:        make(chan struct{}),
 		stopped:       make(chan struct{}),
 	}
-	k.stop = sync.OnceFunc(func() { close(k.stopped) })
+	k.stop = sync.OnceFunc(func() {
+		k.kept.Stop()
+		close(k.stopped)
+	})
 
 	var err error
 	if k.shard, err = c.shardOf(key.gvk, k.namespaced); err != nil {

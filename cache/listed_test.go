@@ -211,3 +211,29 @@ func TestListerKeepsNothingUnlessTheCacheIsStarted(t *testing.T) {
 		}
 	})
 }
+
+// A stopped informer is no longer swept, but a controller or a lister may still refer to it.
+func TestStoppedInformerKeepsNothingForLists(t *testing.T) {
+	runWithAndWithout(t, "a lister", func(t *testing.T, byLister bool) {
+		r := start(t, packAll, configMap("a", "one", data("k", strings.Repeat("x", textSize))))
+		indexer := r.informer(&corev1.ConfigMap{}).(toolscache.SharedIndexInformer).GetIndexer()
+		search := func() any { return indexer.List()[0] }
+		for range 2 {
+			if byLister {
+				search()
+			} else {
+				r.list()
+			}
+		}
+		kept := weak.Make(search().(*corev1.ConfigMap))
+
+		r.must(r.cache.RemoveInformer(t.Context(), &corev1.ConfigMap{}))
+		time.Sleep(time.Minute)
+		runtime.GC()
+
+		expect.Equal(t, "still decoded a minute later", kept.Value() != nil, false)
+		for range 3 {
+			expect.Equal(t, "kept by a later search", staysDecoded(search), false)
+		}
+	})
+}

@@ -78,6 +78,10 @@ func (r *Reads) countListed(o *packed.Object, cost, textBytes int) (kept runtime
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	if r.stopped {
+		return nil, false
+	}
+
 	r.textBudget = max(r.textBudget, textBytes)
 	u := r.objects[o]
 	worthKeeping = r.mayKeepListed(u, cost)
