@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/denial"
 	"github.com/wherry-dev/wherry/internal/manifest"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/internal/statusdefault"
@@ -233,7 +234,7 @@ func UninstallCRDs(config *rest.Config, options CRDInstallOptions) error {
 	ctx, cancel := deadline.WithGrace(context.Background(), requestTimeout)
 	defer cancel()
 	for _, crd := range options.CRDs {
-		if err := client.IgnoreNotFound(c.Delete(ctx, crd.DeepCopy())); err != nil {
+		if err := denial.IgnoreGone(c.Delete(ctx, crd.DeepCopy())); err != nil {
 			return fmt.Errorf("delete CRD %s: %w", crd.Name, err)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/util/retry"
 
+	"github.com/wherry-dev/wherry/internal/denial"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
@@ -151,8 +152,8 @@ func (d dependent) keep(ctx context.Context, keep bool) error {
 		_, err = d.client.Update(ctx, object, metav1.UpdateOptions{})
 		return err
 	})
-	if apierrors.IsNotFound(err) {
-		return nil
+	if keep && apierrors.IsNotFound(err) {
+		return nil // even if it is a webhook's denial, because the plan can run without the finalizer
 	}
-	return err
+	return denial.IgnoreGone(err)
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -147,7 +148,7 @@ func (k *Kubelets) handle(ctx context.Context, name cache.ObjectName) {
 	}
 	again, err := sync(ctx, o)
 	switch {
-	case err != nil && !apierrors.IsNotFound(err) && ctx.Err() == nil:
+	case err != nil && !isGone(err) && ctx.Err() == nil:
 		if !apierrors.IsConflict(err) { // else somebody was quicker, and the cached object is outdated
 			runtime.HandleErrorWithContext(ctx, err, "cannot report for a simulated node", "object", name)
 		}
@@ -157,6 +158,12 @@ func (k *Kubelets) handle(ctx context.Context, name cache.ObjectName) {
 		k.queue.AddAfter(name, again)
 	}
 	k.queue.Forget(name)
+}
+
+// isGone reports whether a write has failed because its object does not exist. An admission webhook
+// can also answer with NotFound, and only the message tells the two apart.
+func isGone(err error) bool {
+	return apierrors.IsNotFound(err) && !strings.Contains(err.Error(), "denied the request")
 }
 
 // syncNode writes what the node's kubelet would report, and returns when to check again if that is known.
