@@ -7,7 +7,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"flag"
+	"fmt"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -33,6 +36,35 @@ func TestAdviceExportsTheKubeconfigInUse(t *testing.T) {
 
 				if want := "export KUBECONFIG=" + tc.want + "\n"; !strings.Contains(got, want) {
 					t.Errorf("got %q, want it to contain %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+// The advised commands must reach the sample, and no pods in the namespace that the user has chosen.
+func TestAdviceSelectsTheNamespaceOfTheSample(t *testing.T) {
+	const kubeconfig = "current-context: a\ncontexts: [{name: a, context: {namespace: %q}}]"
+	tests := map[string]struct {
+		namespace string
+		wantFlags int
+	}{
+		"none":    {},
+		"default": {namespace: "default"},
+		"another": {namespace: "shop", wantFlags: 5},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "kubeconfig")
+			if err := os.WriteFile(path, fmt.Appendf(nil, kubeconfig, tc.namespace), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("KUBECONFIG", path)
+			synctest.Test(t, func(t *testing.T) {
+				advice := printed(t, configFor(t, newServer(), "--sample"))
+
+				if got := strings.Count(advice, " -n default\n"); got != tc.wantFlags {
+					t.Errorf("got %d commands with -n default, want %d:%s", got, tc.wantFlags, advice)
 				}
 			})
 		})

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
@@ -53,7 +55,7 @@ func addSample(ctx context.Context, mgr manager.Manager) error {
 		if err == nil {
 			printAdvice(created)
 		} else if ctx.Err() == nil {
-			mgr.GetLogger().Error(err, "The sample has no current status: see kubectl describe replicaset web")
+			mgr.GetLogger().Error(err, "The sample has no current status: see kubectl describe replicaset web"+namespaceFlag())
 		}
 		return nil // an error would stop the controller
 	}))
@@ -74,18 +76,36 @@ func printAdvice(created bool) {
 		state = "new, with 3 replicas"
 	}
 	fmt.Printf(`
-The controller is running. The ReplicaSet default/web is there (%s). Try this in another terminal:
+The controller is running. The ReplicaSet default/web is there (%[1]s). Try this in another terminal:
 
-  export KUBECONFIG=%s
-  kubectl get replicasets,pods
-  kubectl scale replicaset web --replicas=5
-  kubectl delete pod -l app=web
-  kubectl label pod --overwrite -l app=web app=debug
-  kubectl create deployment hello --image=hello --replicas=3
+  export KUBECONFIG=%[2]s
+  kubectl get replicasets,pods%[3]s
+  kubectl scale replicaset web --replicas=5%[3]s
+  kubectl delete pod -l app=web%[3]s
+  kubectl label pod --overwrite -l app=web app=debug%[3]s
+  kubectl create deployment hello --image=hello --replicas=3%[3]s
 
 The controller replaces the pods that you delete or relabel, and logs each change below. Ctrl-C stops it.
 
-`, state, shellWord(kubeconfigPath()))
+`, state, shellWord(kubeconfigPath()), namespaceFlag())
+}
+
+// namespaceFlag returns what kubectl needs to find the sample if the kubeconfig selects another
+// namespace, and otherwise "".
+func namespaceFlag() string {
+	rules := clientcmd.ClientConfigLoadingRules{
+		Precedence: filepath.SplitList(cmp.Or(kubeconfigPath(), clientcmd.RecommendedHomeFile)),
+	}
+	kubeconfig, err := rules.Load()
+	if err != nil {
+		return "" // kubectl reports the same error
+	}
+
+	current := kubeconfig.Contexts[kubeconfig.CurrentContext]
+	if current == nil || current.Namespace == "" || current.Namespace == metav1.NamespaceDefault {
+		return ""
+	}
+	return " -n " + metav1.NamespaceDefault
 }
 
 // kubeconfigPath returns the kubeconfig of this program, or "" for the default. The flag wins, as
