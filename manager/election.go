@@ -5,6 +5,7 @@ package manager
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -122,6 +123,12 @@ func (e *election) runTerm(runCtx, holdCtx context.Context, l *lifecycle, base c
 		return false
 	}
 	return runCtx.Err() == nil
+}
+
+// followsLoss reports whether a runnable has returned err after the lease was lost. The fence can
+// reject its write before runTerm has reported the loss, which must be the cause of the stop.
+func (e *election) followsLoss(err error) bool {
+	return e != nil && !e.standDown && e.termIsOver() && !errors.Is(err, leaderelection.ErrLost)
 }
 
 // stop ends the leadership, and releases the lease if that is configured and

@@ -66,12 +66,13 @@ func (l *lifecycle) add(r Runnable) error {
 }
 
 // runnableFailed is called with the error of each runnable. The first error
-// ends the run, unless the caller of Start has already ended it.
+// ends the run, unless the caller of Start has already ended it, or the
+// election is about to.
 func (l *lifecycle) runnableFailed(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.firstError == nil && l.caller.Err() == nil:
+	case l.firstError == nil && l.caller.Err() == nil && !l.election.followsLoss(err):
 		l.firstError = err
 		l.cancelRun()
 	case errors.Is(err, context.Canceled):

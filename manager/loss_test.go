@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/go-logr/logr/funcr"
+
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
@@ -161,4 +163,50 @@ func TestOnlyWhatOutlastsTheGracePeriodIsNamed(t *testing.T) {
 			time.Sleep(time.Minute) // lets the slow part finish
 		})
 	}
+}
+
+// slowEventsLock delays the report of a lost lease, so that a runnable notices the loss first.
+type slowEventsLock struct{ leaderelection.Lock }
+
+func (slowEventsLock) RecordEvent(string) { time.Sleep(time.Millisecond) }
+
+// If a runnable returns its refused write, the lost lease is still the cause of the stop. So the
+// manager does not run on under the next leader.
+func TestLostLeaseIsTheCauseOfARefusedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lock := (&fake.Board{}).Lock("a")
+		logs := &eventLog{}
+		mgr := lifecycleWithElection(t, slowEventsLock{lock}, time.Minute)
+		mgr.log = funcr.New(func(_, line string) { logs.add(line) }, funcr.Options{})
+		mustAdd(t, mgr, RunnableFunc(writeAfterRenewDeadline), runnableStoppingIn(30*time.Second, "slow"))
+		run := startLifecycle(t, mgr)
+		time.Sleep(time.Second)
+
+		lock.Fail(errors.New("partition"))
+		err := <-run.ended
+
+		expect.ErrorIs(t, "Start", err, leaderelection.ErrLost)
+		expect.Equal(t, "time since the lease expired", time.Since(mgr.election.term.Load().Expires()), 0)
+		expect.Contains(t, "log", logs.String(), leaderelection.ErrTermOver.Error())
+		time.Sleep(time.Minute) // lets the slow runnable finish
+	})
+}
+
+// A stop that began before the lease was lost keeps its whole grace period.
+func TestLostLeaseDoesNotShortenAStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const stopTime = 50 * time.Second
+		lock := (&fake.Board{}).Lock("a")
+		mgr := lifecycleWithElection(t, lock, time.Minute)
+		mustAdd(t, mgr, runnableStoppingIn(stopTime, "slow"))
+		run := startLifecycle(t, mgr)
+		time.Sleep(time.Second)
+		began := time.Now()
+
+		run.cancel()
+		lock.Fail(errors.New("partition"))
+
+		expect.ErrorIs(t, "Start", <-run.ended, nil)
+		expect.Equal(t, "duration of the stop", time.Since(began), stopTime)
+	})
 }

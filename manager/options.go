@@ -180,6 +180,9 @@ type Options struct {
 	// manager stops. After that it returns an error with their names. Default:
 	// 30 s. With 0 it does not wait, with a negative value it waits without a
 	// limit.
+	//
+	// If a lost lease causes the stop, Start waits at most until the lease expires. A lease that is
+	// lost during the stop does not shorten the wait, but the manager's clients can no longer write.
 	GracefulShutdownTimeout *time.Duration
 
 	// ShutdownDelay is how long the manager keeps running after the context of
