@@ -224,3 +224,30 @@ func TestMaxPerReplica(t *testing.T) {
 		cluster.end(replicas...)
 	})
 }
+
+// A replica keeps its shards for as long as it works on them, even if its stop outlasts all leases.
+func TestShardsAreKeptDuringASlowStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		withLongGrace := func(o *manager.Options, _ *shards.Options) { o.GracefulShutdownTimeout = new(2 * time.Minute) }
+		withSlowStop := withSetup(func(m manager.Manager) error {
+			return m.Add(manager.RunnableFunc(func(ctx context.Context) error {
+				<-ctx.Done()
+				time.Sleep(100 * time.Second)
+				return nil
+			}))
+		})
+		cluster := newWorld(t, 2)
+		a := cluster.start("a", 2, withLongGrace, withSlowStop)
+		settle()
+
+		a.stop()
+		b := cluster.start("b", 2)
+		time.Sleep(90 * time.Second)
+		cluster.has("while a is stopping", shardsPerReplica{"a": 2})
+
+		cluster.end(a)
+		settle()
+		cluster.has("after a has stopped", shardsPerReplica{"b": 2})
+		cluster.end(b)
+	})
+}

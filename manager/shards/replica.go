@@ -301,9 +301,7 @@ func (r *replica) stop() error {
 	if err := r.leases.release(ctx); err != nil {
 		r.log.Error(err, "Could not delete the lease of this replica")
 	}
-	for _, s := range r.running {
-		<-s.done
-	}
+	r.awaitShards()
 	ctx, cancel = context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	if err := r.leader.release(ctx, r.leases); err != nil {
@@ -311,6 +309,26 @@ func (r *replica) stop() error {
 	}
 	unowned.DeleteLabelValues(r.leases.operator)
 	return r.removeEnded()
+}
+
+// awaitShards waits until all shards have stopped. Meanwhile it renews the leader's lease, without
+// which a shard could not renew its own while its last reconciles are running.
+func (r *replica) awaitShards() {
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	renewing.Go(func() {
+		for sleep(ctx, r.timing.RetryPeriod) {
+			if _, err := r.leader.hold(ctx); err != nil && ctx.Err() == nil {
+				r.log.Info("Cannot renew the lease of the leader while the shards stop, will retry", "error", err.Error())
+			}
+		}
+	})
+
+	for _, s := range r.running {
+		<-s.done
+	}
 }
 
 // misplacedWebhooks is the webhook server of the managers of shards.
