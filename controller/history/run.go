@@ -5,6 +5,7 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -157,7 +158,8 @@ func (r *Run) end(now time.Time, outcome string, requeueAfter time.Duration, err
 	r.ended, r.eager = true, err == nil && requeueAfter > 0 && requeueAfter <= noPause
 	switch {
 	case err != nil:
-		text := err.Error()
+		// Unlike Error, Sprint does not panic if err wraps a nil pointer.
+		text := fmt.Sprint(err)
 		if len(text) > maxError { // a wrapped error ends with its cause
 			text = text[:maxError/2-len("…")] + "…" + text[len(text)-maxError/2:]
 		}

@@ -81,7 +81,7 @@ func serveSum(w http.ResponseWriter, req *http.Request, checks map[string]Checke
 			delete(excluded, name)
 			fmt.Fprintf(&lines, "[+]%s excluded: ok\n", name)
 		} else if err := checks[name](req); err != nil {
-			logger.V(1).Info(testcontract.HealthCheckFailed, "checker", name, "error", err.Error())
+			logger.V(1).Info(testcontract.HealthCheckFailed, "checker", name, "error", fmt.Sprint(err))
 			failed = append(failed, name)
 			fmt.Fprintf(&lines, "[-]%s failed: %s\n", name, withheld)
 		} else {
@@ -116,7 +116,7 @@ type CheckHandler struct {
 // ServeHTTP implements http.Handler.
 func (h CheckHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if err := h.Checker(req); err != nil {
-		log.FromContext(req.Context()).WithName("healthz").V(1).Info(testcontract.HealthCheckFailed, "path", req.URL.Path, "error", err.Error())
+		log.FromContext(req.Context()).WithName("healthz").V(1).Info(testcontract.HealthCheckFailed, "path", req.URL.Path, "error", fmt.Sprint(err))
 		http.Error(w, "internal server error: "+withheld, http.StatusInternalServerError)
 		return
 	}
