@@ -166,7 +166,11 @@ func asObject[object any, request comparable](d *Delivery[object, request], obj 
 	return o, ok
 }
 
+// keyOf names obj for the log and the history. The result is empty if obj has no key.
 func keyOf(obj any) types.NamespacedName {
+	// A channel's object can be a stub, which has only the methods that its handler calls.
+	defer func() { _ = recover() }()
+
 	if o, ok := obj.(client.Object); ok && !apiutil.IsNil(o) {
 		return client.ObjectKeyFromObject(o)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
@@ -50,8 +51,13 @@ func NewEvent(event priorityqueue.Event, before, after any) *Event {
 // identify finds out which object and version the event is about. It decodes nothing, and returns nil if the event has no API object.
 func (e *Event) identify() *priorityqueue.Change {
 	e.once.Do(func() {
+		if e.event == priorityqueue.Generic {
+			// A channel's object can be a stub with only a name. Its key must still be queued.
+			defer func() { _ = recover() }()
+		}
+
 		obj, ok := e.after.(client.Object)
-		if !ok || reflect.ValueOf(obj).IsNil() {
+		if !ok || apiutil.IsNil(obj) {
 			return
 		}
 		s := &sighting{target: target{kindOf(obj), nameOf(client.ObjectKeyFromObject(obj))}, id: versionID(obj), event: e.event}
@@ -108,5 +114,5 @@ func kindOf(obj client.Object) string {
 	if kind := obj.GetObjectKind().GroupVersionKind().Kind; kind != "" {
 		return kind
 	}
-	return reflect.TypeOf(obj).Elem().Name()
+	return reflect.Indirect(reflect.ValueOf(obj)).Type().Name()
 }
