@@ -4,7 +4,9 @@
 package controller
 
 import (
+	"context"
 	"errors"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -26,4 +28,14 @@ func hasLeft[request comparable](key request, err error) bool {
 
 	name, ok := embedded.Find[types.NamespacedName](key)
 	return ok && name.Namespace == unwatchedErr.UnwatchedNamespace()
+}
+
+// isCached reports whether the controller still watches the object of key. An error for which
+// hasLeft is true then comes from another cache, whose events may never queue the key.
+func (c *controller[request]) isCached(ctx context.Context, key request) bool {
+	name, _ := embedded.Find[types.NamespacedName](key)
+	return slices.ContainsFunc(c.reconciledFeeds(ctx), func(feed extension.Feed) bool {
+		version, _ := feed.Version(name)
+		return version != ""
+	})
 }
