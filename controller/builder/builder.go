@@ -197,7 +197,9 @@ func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) 
 	}
 	if blder.trackReads {
 		tracker := blder.newTracker(kind)
-		r, sources = tracker.Wrap(r), append(sources, tracker)
+
+		// The tracker comes first: in a running manager, reconciles can begin with the first watch.
+		r, sources = tracker.Wrap(r), append([]source.TypedSource[request]{tracker}, sources...)
 	}
 	ctrl, err := controller.NewTyped(name, blder.mgr, blder.controllerOptions(r, kind))
 	if err != nil {
