@@ -50,10 +50,13 @@ type ignoringPriorities[request comparable] struct {
 
 func (q ignoringPriorities[request]) AddWithOpts(o priorityqueue.AddOpts, keys ...request) {
 	for _, key := range keys {
-		if o.RateLimited {
+		switch {
+		case o.RateLimited:
 			q.AddRateLimited(key)
-		} else {
-			q.AddAfter(key, o.After) // adds immediately if After is zero
+		case o.After > 0:
+			q.AddAfter(key, o.After)
+		default:
+			q.Add(key) // AddAfter would count a retry, even without a delay
 		}
 	}
 }

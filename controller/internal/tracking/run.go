@@ -164,7 +164,9 @@ func (r *run[request]) enqueue(key request, after time.Duration, object types.Na
 	if causal, ok := r.queue.(priorityqueue.Causal[request]); ok {
 		causal.AddWithCause(priorityqueue.AddOpts{After: after},
 			priorityqueue.Cause{Source: sourceName, Event: priorityqueue.Generic, Object: object}, key)
-	} else {
+	} else if after > 0 {
 		r.queue.AddAfter(key, after)
+	} else {
+		r.queue.Add(key) // AddAfter would count a retry, even without a delay
 	}
 }
