@@ -33,7 +33,9 @@ func (e errorLog) Write(text []byte) (int, error) {
 
 // isStrayConnection reports whether message is about the kind of failed TLS handshake that port
 // scans and TCP probes cause. A "remote error" does not count. It means that the client sent a TLS
-// alert, for example because it does not trust the certificate.
+// alert, for example because it does not trust the certificate. Nor does a client's certificate
+// that the server rejects.
 func isStrayConnection(message string) bool {
-	return strings.Contains(message, "TLS handshake error") && !strings.Contains(message, "remote error")
+	isRejection := strings.Contains(message, "remote error") || strings.Contains(message, "failed to verify certificate")
+	return strings.Contains(message, "TLS handshake error") && !isRejection
 }

@@ -23,6 +23,14 @@ func TestErrorLog(t *testing.T) {
 			wantJSON: `{"logger":"","level":0,` +
 				`"msg":"http: TLS handshake error from a: remote error: tls: bad certificate"}`,
 		},
+		"a client certificate that the server rejects is visible by default": {
+			message:  "http: TLS handshake error from a: tls: failed to verify certificate: x509",
+			wantJSON: `{"logger":"","level":0,"msg":"http: TLS handshake error from a: tls: failed to verify certificate: x509"}`,
+		},
+		"a client without a certificate, such as a probe, is a debug message": {
+			message:  "http: TLS handshake error from a: tls: client didn't provide a certificate",
+			wantJSON: `{"logger":"","level":1,"msg":"http: TLS handshake error from a: tls: client didn't provide a certificate"}`,
+		},
 		"a panic is an error with its stack in a field": {
 			message:  "http: panic serving a: boom\ngoroutine 1\nmain.go",
 			wantJSON: `{"logger":"","msg":"http: panic serving a: boom","error":null,"stack":"goroutine 1\nmain.go"}`,

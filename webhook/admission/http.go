@@ -42,7 +42,8 @@ var defaultReviewType = metav1.TypeMeta{APIVersion: admissionv1.SchemeGroupVersi
 // request is denied, or if the review is too large or too deeply nested to decode. For a request
 // that no API server would send, the status is 400, 408, 413 or 415.
 func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	ctx := r.Context()
+	callerCtx := r.Context()
+	ctx := callerCtx
 	if wh.WithContextFunc != nil {
 		ctx = wh.WithContextFunc(ctx, r)
 	}
@@ -59,7 +60,15 @@ func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		wh.refuse(w, body, err)
 		return
 	}
-	wh.write(w, http.StatusOK, incoming.TypeMeta, wh.Handle(ctx, Request{AdmissionRequest: *incoming.Request}))
+
+	req := Request{AdmissionRequest: *incoming.Request}
+	response := wh.Handle(ctx, req)
+	if callerCtx.Err() != nil {
+		// Only this line shows the timeout, because the metrics count the call as status 200. It
+		// omits the response, whose message can quote a password.
+		wh.logger(&req).Info("The API server stopped waiting for the webhook; after a timeout, the failurePolicy decides")
+	}
+	wh.write(w, http.StatusOK, incoming.TypeMeta, response)
 }
 
 // readReview decodes the body of r. On success, the Request of the result is not nil.

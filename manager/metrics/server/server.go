@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -174,6 +175,9 @@ func (s *server) mux() (*http.ServeMux, error) {
 	for _, change := range s.options.HandlerOpts {
 		change(&opts)
 	}
+	if opts.ErrorLog == nil && opts.ErrorHandling == promhttp.HTTPErrorOnError {
+		opts.ErrorLog = scrapeLog{s.log}
+	}
 	all[metricsPath] = promhttp.HandlerFor(metrics.Registry, opts)
 	mux := http.NewServeMux()
 	for path, handler := range all {
@@ -187,4 +191,13 @@ func (s *server) mux() (*http.ServeMux, error) {
 		mux.Handle(path, handler)
 	}
 	return mux, nil
+}
+
+// scrapeLog logs why a scrape has failed. Prometheus itself shows only the status code.
+type scrapeLog struct{ log logr.Logger }
+
+func (l scrapeLog) Println(parts ...any) {
+	// Cut the reason, because it lists every bad series.
+	reason := strings.TrimSpace(fmt.Sprintln(parts...))
+	l.log.Info("Cannot serve the metrics", "reason", fmt.Sprintf("%.1000s", reason))
 }
