@@ -203,7 +203,7 @@ func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Infor
 				close(r.synced)
 			})
 		} else if time.Since(lastLog) >= logInterval {
-			logger.Error(err, "Cannot watch the kind yet, will retry; "+remedy(err), "kind", r.typeName)
+			logger.Error(err, retryMessage(err), "kind", r.typeName)
 			lastLog, logInterval = time.Now(), min(2*logInterval, maxLogInterval)
 		}
 		select {
@@ -256,15 +256,18 @@ func (r *kindRun) deliver(ctx context.Context, informer cache.Informer, registra
 	}
 }
 
-// remedy says what to do about an error of GetInformer.
-func remedy(err error) string {
-	if errors.Is(err, sources.ErrStopped) && !meta.IsNoMatchError(err) {
-		return "its wrapper needs a new cache"
+// retryMessage returns the log message for an error of GetInformer, with a remedy if one is known.
+func retryMessage(err error) string {
+	const message = "Cannot watch the kind yet, will retry"
+	switch {
+	case meta.IsNoMatchError(err):
+		return message + "; if it is a custom resource, install its CustomResourceDefinition"
+	case errors.Is(err, sources.ErrStopped):
+		return message + "; its wrapper needs a new cache"
+	case runtime.IsNotRegisteredError(err):
+		return message + "; add its type to the scheme before the start"
 	}
-	if runtime.IsNotRegisteredError(err) {
-		return "add its type to the scheme before the start"
-	}
-	return "if it is a custom resource, install its CustomResourceDefinition"
+	return message
 }
 
 // waitForHandler reports whether a handler gets all initial objects before ctx or its informer ends.

@@ -301,3 +301,15 @@ type polledRegistration struct{ syncsAt time.Time }
 
 func (r polledRegistration) HasSynced() bool                        { return !time.Now().Before(r.syncsAt) }
 func (polledRegistration) HasSyncedChecker() toolscache.DoneChecker { return nil }
+
+// An outage is not blamed on a missing CustomResourceDefinition.
+func TestKindGivesNoAdviceForAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		failingCache := &stubCache{err: errors.New("connection refused")}
+
+		logged, syncErr := runSourceFor(t, podSource(failingCache), time.Second)
+
+		expect.ErrorIs(t, "WaitForSync", syncErr, failingCache.err)
+		expect.Contains(t, "log", logged, `"Cannot watch the kind yet, will retry" "error"="connection refused"`)
+	})
+}

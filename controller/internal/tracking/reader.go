@@ -77,6 +77,8 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	switch {
 	case err != nil && r.run.ctx.Err() != nil:
 		return do() // the controller is stopping, so let the reconcile finish untracked
+	case read.Live && apierrors.IsTimeout(err): // an outage, which no option or permission ends
+		return fmt.Errorf("TrackReads cannot watch %s: %w", read.Kind.Kind, err)
 	case err != nil && read.Live && !meta.IsNoMatchError(err):
 		return fmt.Errorf("TrackReads cannot watch %s: %w; let the manager's cache list and watch it there, or read it with the API reader",
 			read.Kind.Kind, err)
