@@ -16,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"github.com/wherry-dev/wherry/internal/denial"
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
@@ -187,7 +188,7 @@ func (e *Elector) Release(ctx context.Context) error {
 		}
 		return false, nil
 	})
-	if err != nil && !apierrors.IsNotFound(err) {
+	if denial.IgnoreGone(err) != nil {
 		return fmt.Errorf("release lease %s: %w", e.lock.Describe(), err)
 	}
 	return nil

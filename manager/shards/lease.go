@@ -22,6 +22,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/denial"
 )
 
 // Labels of the leases.
@@ -118,7 +119,7 @@ func (l *leases) renew(ctx context.Context) error {
 // release deletes the lease of this replica.
 func (l *leases) release(ctx context.Context) error {
 	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: l.namespace, Name: l.leaseName}}
-	return client.IgnoreNotFound(l.client.Delete(ctx, lease))
+	return denial.IgnoreGone(l.client.Delete(ctx, lease))
 }
 
 // survey is what the leases say about all replicas.
@@ -204,7 +205,7 @@ func (l *leases) remove(ctx context.Context, expired []*coordinationv1.Lease) (r
 	for i, err := range errs {
 		if apierrors.IsConflict(err) {
 			renewed = append(renewed, expired[i])
-		} else if client.IgnoreNotFound(err) != nil {
+		} else if denial.IgnoreGone(err) != nil {
 			return nil, fmt.Errorf("delete the expired lease %s: %w", expired[i].Name, err)
 		}
 	}
