@@ -160,6 +160,9 @@ type Options struct {
 	// below /debug/pprof/, and for a page about the controllers,
 	// /debug/controllers/. With "" or "0" they are not served. There is no
 	// authentication, so use a loopback address.
+	//
+	// To show on that page what has changed, controllers compare the old and the new object of each
+	// event. An event then takes up to six times the CPU time, even while nobody looks at the page.
 	PprofBindAddress string
 
 	// WebhookServer is the webhook server. Default: webhook.NewServer with

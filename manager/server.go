@@ -32,6 +32,9 @@ type Server struct {
 
 	// OnlyServeWhenLeader runs the server only on the leader. By default it
 	// runs on every replica, starts before everything else and stops last.
+	//
+	// Do not combine it with LeaderElectionStandDown: the server cannot start
+	// again, so the second election would stop the manager.
 	OnlyServeWhenLeader bool
 
 	// ShutdownTimeout is how long running requests can take when the server

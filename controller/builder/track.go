@@ -23,6 +23,10 @@ import (
 // object that enters or leaves the result of a List. For and Owns, with their predicates, still
 // decide about the key's own object and its children. WithTrackedEventFilter ignores other events.
 //
+// Read children in the form that Owns watches: typed, unstructured or metadata. Suppose that Owns
+// watches only the metadata of Deployments, and you read a whole Deployment from the cache. That
+// read is tracked, so the predicate of Owns does not filter its changes.
+//
 // Nothing is tracked for an object before its first reconcile in this process. If a predicate of
 // For skips objects that are up to date, let it accept the creations with IsInInitialList.
 // TrackReads does not accept those events for you, because your predicate may be there to exclude

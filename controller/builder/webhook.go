@@ -246,7 +246,7 @@ func (blder *WebhookBuilder[T]) configure(hook *admission.Webhook, kind schema.G
 	if hook.LogConstructor == nil {
 		hook.LogConstructor = kindLogger(kind)
 	}
-	// It returns an error only for invalid metrics options, and there are none here.
+	// Its error is always nil.
 	handler, _ := admission.StandaloneWebhook(hook, admission.StandaloneOptions{Logger: blder.mgr.GetLogger().WithName("admission")})
 	return handler
 }

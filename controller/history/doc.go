@@ -21,6 +21,10 @@
 // progress. What can be either, such as a number that rises in each run, is a loop
 // after a thousand runs.
 //
+// To look for a loop, a Recorder compares the old and the new object in the events of a key that
+// runs often. For a large object that keeps changing, such as an EndpointSlice, an event can then
+// take five times the usual CPU time.
+//
 // Two kinds of real loops are not found. One is a controller that keeps replacing pods after they
 // have run. The other is any loop in which events cause the reconciles, if the controller has
 // UsePriorityQueue: false.

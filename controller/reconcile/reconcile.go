@@ -73,6 +73,9 @@ func (f TypedFunc[request]) Reconcile(ctx context.Context, req request) (Result,
 // TerminalError wraps an error that a retry cannot fix. The key is not
 // requeued; the error is logged and counted. errors.Is and errors.As find the
 // wrapped error.
+//
+// A joined error is terminal if any of its parts is. So if a status write fails
+// too, return only the error of that write.
 func TerminalError(wrapped error) error {
 	return &terminalError{wrapped: wrapped}
 }

@@ -17,7 +17,8 @@ import (
 
 // Checker returns nil if something is healthy. It is called for each probe, by
 // several goroutines at the same time, and should return when the request's
-// context ends. Its error is logged, but never sent in a response.
+// context ends. Its error is logged only at verbosity 1, and never sent in a
+// response.
 type Checker func(req *http.Request) error
 
 // Ping is a check that always succeeds.
@@ -116,7 +117,8 @@ type CheckHandler struct {
 // ServeHTTP implements http.Handler.
 func (h CheckHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if err := h.Checker(req); err != nil {
-		log.FromContext(req.Context()).WithName("healthz").V(1).Info(testcontract.HealthCheckFailed, "path", req.URL.Path, "error", fmt.Sprint(err))
+		logger := log.FromContext(req.Context()).WithName("healthz")
+		logger.V(1).Info(testcontract.HealthCheckFailed, "path", req.URL.Path, "error", fmt.Sprint(err))
 		http.Error(w, "internal server error: "+withheld, http.StatusInternalServerError)
 		return
 	}

@@ -16,8 +16,9 @@ type RegistererGatherer interface {
 
 // Registry is the Prometheus registry that the manager's metrics server
 // exposes. It contains the collectors of the Go runtime and the process. It is
-// safe for concurrent use. Replace the variable only before anything was
-// registered.
+// safe for concurrent use. Replace the variable only before you create a
+// manager or a controller. The new registry lacks what was registered at init,
+// such as the metrics of queues, webhooks and the REST client.
 //
 // Prometheus' default registry has those two collectors too. To serve both registries
 // as prometheus.Gatherers, set promhttp.ContinueOnError, which skips the duplicates.

@@ -28,7 +28,8 @@ type Options struct {
 
 	// MaxPerReplica limits the shards, and so the memory, of this replica. Shards
 	// for which no replica has room are not reconciled; the log and the metric
-	// wherry_shards_unowned report them. Default: no limit.
+	// wherry_shards_unowned report them. Give all replicas the same limit: none
+	// takes over what exceeds the limit of another. Default: no limit.
 	MaxPerReplica int
 
 	// Setup adds the controllers of one shard to its manager. Required. It is

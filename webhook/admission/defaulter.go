@@ -35,7 +35,7 @@ import (
 //   - A missing field without omitempty gets its zero value, such as false or {}. The API server
 //     then fills in the schema's defaults inside {}.
 //   - A missing list, map or pointer without omitempty stays missing, because the API server would
-//     reject null.
+//     reject null. But inside a struct or list item that Default adds, it is sent as null.
 //
 // To keep zero values out of the stored object, mark optional fields with omitempty, or with
 // omitzero if they are structs. If a field has neither tag, the schema must accept its zero value.
@@ -53,8 +53,9 @@ import (
 // An unknown field in a list stays with its item, even if you move the item. The items that you
 // return are matched with the original items by their content first, then by their name, and
 // finally by their position. So if an item has no name, and you both change and move it, its
-// unknown fields are lost or end up in another item. Either keep such items in their original
-// order, or add the unknown field to your Go type.
+// unknown fields are lost or end up in another item. Moving it is enough if the list keeps its
+// length and you change or replace another item. Either keep such items in their original
+// positions, or add the unknown field to your Go type.
 type Defaulter[T runtime.Object] interface {
 	// Default modifies obj. An error rejects the request; if it wraps an API
 	// status, the user gets that. RequestFromContext returns the request.

@@ -21,6 +21,9 @@ import (
 // the changes of the previous ones. The response has all patches and all
 // warnings. If a handler does not allow the request, its response is returned
 // and the others are not called.
+//
+// A handler's encoded Patch must not use the operations move and copy, and its
+// integers above 2^53 are rounded.
 func MultiMutatingHandler(handlers ...Handler) Handler {
 	return mutatingHandlers(slices.Clone(handlers))
 }
