@@ -38,8 +38,12 @@ func lowIf(unchanged bool) eventPriority {
 func needsOpts[request comparable](
 	q workqueue.TypedRateLimitingInterface[request], p eventPriority,
 ) (priorityqueue.PriorityQueue[request], bool) {
+	if !p.withOpts {
+		return nil, false
+	}
+
 	// For the built-in queue, Add is equivalent to AddWithOpts without a priority.
-	if _, isBuiltin := q.(priorityqueue.Causal[request]); !p.withOpts || isBuiltin && p.value == nil {
+	if _, isBuiltin := q.(priorityqueue.Causal[request]); isBuiltin && p.value == nil {
 		return nil, false
 	}
 

@@ -81,7 +81,13 @@ func withVersion(id string, f func(*version)) {
 // madeBy reports whether the write c could have produced v. It must have been sent before the event
 // arrived, and to the part of the object that changed.
 func (v *version) madeBy(c claim) bool {
-	return c.controller != "" && (v.seen == 0 || c.sent < v.seen) && (v.part == anyPart || v.part == c.part)
+	if c.controller == "" {
+		return false
+	}
+
+	sentBeforeEvent := v.seen == 0 || c.sent < v.seen
+	wroteChangedPart := v.part == anyPart || v.part == c.part
+	return sentBeforeEvent && wroteChangedPart
 }
 
 // claimVersion credits the write c with the version id from its response, and reports whether it

@@ -37,8 +37,13 @@ func (d difference) value() value {
 	v := value{path: d.path, sum: crc32.ChecksumIEEE(after)}
 
 	// A field such as observedGeneration is no sign of progress, because it rises in a loop too.
-	v.counter = (inStatus(d.path) || len(after) > 0 && after[0] >= '0' && after[0] <= '9') && !strings.HasSuffix(d.path, "Generation")
-	v.success = d.path == "status.succeeded" || inStatus(d.path) && bytes.Contains(after, []byte(`"Succeeded"`))
+	isNumber := len(after) > 0 && after[0] >= '0' && after[0] <= '9'
+	mayShowProgress := inStatus(d.path) || isNumber
+	v.counter = mayShowProgress && !strings.HasSuffix(d.path, "Generation")
+
+	jobSucceeded := d.path == "status.succeeded"
+	podSucceeded := inStatus(d.path) && bytes.Contains(after, []byte(`"Succeeded"`))
+	v.success = jobSucceeded || podSucceeded
 
 	if max(len(before), len(after)) <= maxValue {
 		v.timeOnly = d.path != managedFields && bytes.Equal(timestamps.ReplaceAll(before, nil), timestamps.ReplaceAll(after, nil))

@@ -133,10 +133,8 @@ func (w *window) add(r *Run, now time.Time) {
 	// cannot be traced to a write. addEvent judges the remaining causes.
 	causes := r.record.Causes
 	byTimer := slices.ContainsFunc(causes, planned)
-	prompted := len(causes) == 0 || byTimer && !w.lastEager ||
-		slices.ContainsFunc(causes, func(c debugpage.Cause) bool {
-			return slices.Contains([]string{"source", "channel", kindChanged, recheck}, c.Event)
-		})
+	afterPause := byTimer && !w.lastEager
+	prompted := len(causes) == 0 || afterPause || slices.ContainsFunc(causes, isUntraceable)
 
 	w.runs, w.busy, w.ended, w.lastEager = w.runs+1, w.busy+r.record.Took.Duration, now, r.eager
 	for _, e := range r.events {
@@ -162,6 +160,11 @@ func (w *window) add(r *Run, now time.Time) {
 
 	w.addEffects(r)
 	w.checkSearch()
+}
+
+// isUntraceable reports whether c is a kind of cause that cannot be traced to a write.
+func isUntraceable(c debugpage.Cause) bool {
+	return slices.Contains([]string{"source", "channel", kindChanged, recheck}, c.Event)
 }
 
 // addEvent counts an event that controller has received, and reports whether it prompts the run.
@@ -198,14 +201,25 @@ func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 		entry(w.fields, field{target{kind: e.kind}, e.values[0].path}).add(e.values[0], false)
 	}
 
-	// A foreign change is a reaction if the controller has recently written the object. A creation
-	// or update counts only until the next rest, after which the controller is just waiting for
-	// news. A deletion counts regardless of rests.
-	cutoff := max(w.runs-recent, 0)
-	reaction := foreign && (e.owned || e.part == statusPart) && !e.completes() &&
-		(max(o.changedIn, o.createdIn) > max(cutoff, w.lastRest) || o.deletedIn > cutoff)
+	reaction := foreign && w.isReaction(e, o)
 	count(&w.reactions, reaction)
 	return foreign && !reaction
+}
+
+// isReaction reports whether the foreign change e responds to a recent write of the controller. o
+// is the activity of the changed object.
+func (w *window) isReaction(e *sighting, o *activity) bool {
+	isChildOrStatus := e.owned || e.part == statusPart
+	if !isChildOrStatus || e.completes() {
+		return false
+	}
+
+	// A creation or update counts only until the next rest, after which the controller is just
+	// waiting for news. A deletion counts regardless of rests.
+	cutoff := max(w.runs-recent, 0)
+	recentlyWritten := max(o.changedIn, o.createdIn) > max(cutoff, w.lastRest)
+	recentlyDeleted := o.deletedIn > cutoff
+	return recentlyWritten || recentlyDeleted
 }
 
 // add counts a change to the value v. own says whether the controller made it.
@@ -238,7 +252,8 @@ func (w *writer) wrote(v value) bool { return slices.Contains(w.sums[:min(w.chan
 func (w *window) addEffects(r *Run) {
 	var progress, grew, deleted, replaced bool
 	for _, e := range r.effects {
-		if e.deleted && e.kind == w.lastCreated.kind && (e.name == "" || strings.HasSuffix(e.name, "/")) {
+		namesNoObject := e.name == "" || strings.HasSuffix(e.name, "/")
+		if e.deleted && e.kind == w.lastCreated.kind && namesNoObject {
 			// DeleteAllOf names no object, so assume that it deleted the one created last.
 			e.target = w.lastCreated
 		}
@@ -270,6 +285,9 @@ func (w *window) addEffects(r *Run) {
 	// Generated names can fill the map. Make room by dropping objects that the controller has never
 	// written, or has deleted once, before the previous run.
 	if len(w.objects) == maxTracked {
-		maps.DeleteFunc(w.objects, func(_ target, o *activity) bool { return o.writes == 0 || o.deleted == 1 && o.deletedIn < w.runs-1 })
+		maps.DeleteFunc(w.objects, func(_ target, o *activity) bool {
+			deletedForGood := o.deleted == 1 && o.deletedIn < w.runs-1
+			return o.writes == 0 || deletedForGood
+		})
 	}
 }

@@ -16,7 +16,8 @@ func find[T any](v reflect.Value, depth int) (found T, ok bool) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
-	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() || depth == 0 {
+	isNilPointer := v.Kind() == reflect.Pointer && v.IsNil()
+	if !v.IsValid() || isNilPointer || depth == 0 {
 		return found, false
 	}
 

@@ -15,8 +15,9 @@ func Quote(text string) string {
 	var out strings.Builder
 	out.Grow(len(text))
 	for _, r := range text {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' ||
-			r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r) {
+		isControl := unicode.IsControl(r) && r != '\n' && r != '\t'
+		changesDirection := r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
+		if isControl || changesDirection {
 			fmt.Fprintf(&out, `\u%04x`, r)
 		} else {
 			out.WriteRune(r)

@@ -36,9 +36,14 @@ func IsWatched(ctx context.Context, kind schema.GroupKind) bool {
 // reference to find the owner, whereas TrackReads does not.
 func MayMiss(ctx context.Context, kind schema.GroupKind, isControlled bool) bool {
 	w, inController := ctx.Value(watcherKey{}).(Watcher)
+	if !inController {
+		return false
+	}
+
 	_, tracksReads := w.(Tracker)
-	isNoticed := inController && w.Watches(kind) && (isControlled || tracksReads)
-	return inController && !isNoticed
+	findsOwner := isControlled || tracksReads
+	isNoticed := w.Watches(kind) && findsOwner
+	return !isNoticed
 }
 
 // Tracker is implemented by the Watcher of a controller that uses TrackReads.

@@ -166,11 +166,15 @@ func (r *router) connect(reconciled, related *watch) error {
 	replica, parent, child := r.part.replica, reconciled.gvk.GroupKind(), related.gvk.GroupKind()
 	field, listed := replica.fields[child]
 
+	if !reconciled.Reconciled || related.Reconciled || parent == child {
+		return nil
+	}
+
 	// The events already reach the right shard if the related kind is in Options.Whole, or if both
 	// kinds are divided by namespace.
-	if !reconciled.Reconciled || related.Reconciled || parent == child ||
-		listed && field == notDivided ||
-		!listed && reconciled.byNamespace() {
+	isWhole := listed && field == notDivided
+	bothByNamespace := !listed && reconciled.byNamespace()
+	if isWhole || bothByNamespace {
 		return nil
 	}
 

@@ -53,5 +53,8 @@ func caOf(config *rest.Config) []byte {
 
 // shareCA reports whether one bundle is part of the other.
 func shareCA(a, b []byte) bool {
-	return len(a) > 0 && len(b) > 0 && (bytes.Contains(a, b) || bytes.Contains(b, a))
+	if len(a) == 0 || len(b) == 0 {
+		return false
+	}
+	return bytes.Contains(a, b) || bytes.Contains(b, a)
 }

@@ -78,13 +78,17 @@ func (d *Declared) ownsFor(ctx context.Context, read extension.Read, feed extens
 
 // isChild reports whether one of the watches in owns queues key for the events of obj.
 func (d *Declared) isChild(owns []Owned, key types.NamespacedName, obj metav1.Object) bool {
-	if len(owns) == 0 || key.Namespace != "" && key.Namespace != obj.GetNamespace() {
+	if len(owns) == 0 {
 		return false
+	}
+	if key.Namespace != "" && key.Namespace != obj.GetNamespace() {
+		return false // only a cluster-scoped owner has children in other namespaces
 	}
 
 	everyOwner := slices.ContainsFunc(owns, func(own Owned) bool { return own.EveryOwner })
 	return slices.ContainsFunc(obj.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
-		isQueued := everyOwner || ref.Controller != nil && *ref.Controller
+		isController := ref.Controller != nil && *ref.Controller
+		isQueued := everyOwner || isController
 		return isQueued && ref.Name == key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == d.ForKind
 	})
 }

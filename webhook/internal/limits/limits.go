@@ -38,7 +38,8 @@ func Check(subject string, text []byte, objects int) error {
 		}
 
 		// A field or a list item begins here, unless the object or the list is empty.
-		if (previous == ',' || previous == '[' || previous == '{') && c != ']' && c != '}' {
+		expectsValue := previous == ',' || previous == '[' || previous == '{'
+		if expectsValue && c != ']' && c != '}' {
 			values++
 			if values > objects*maxValues {
 				return exceeded(objects*maxValues, "values")
