@@ -9,85 +9,71 @@ import (
 	"sync"
 )
 
-// Calls records the calls of Apply in one reconcile. The zero value is ready to use. It is safe for
-// concurrent use.
+// Calls records the calls of keep's Apply in one reconcile, and rejects a call that works against
+// an earlier one.
+//
+// Each call is for a set of children. It writes the children that it is given (it "wants" them),
+// and deletes the rest of the set (it "prunes" them). So two calls for one set can disagree:
+//
+//	set.Apply(ctx, c, owner, service)    // creates the Service, and prunes the Deployment
+//	set.Apply(ctx, c, owner, deployment) // creates the Deployment, and prunes the Service
+//
+// A child that one call wants and another prunes is "disputed". That is not always a mistake: a
+// program may leave a child out once, in order to replace it. So a call is rejected only if the
+// dispute would destroy data, or if it is a loop, which repeats in every reconcile as above.
+//
+// Apply first calls Conflict for each child, then Begin, and End after its writes.
+//
+// The zero value is ready to use. A Calls is safe for concurrent use.
 type Calls struct {
-	// Loops is shared by all reconciles of the controller. It may be nil.
+	// Loops remembers disputes from one reconcile to the next. It may be nil.
 	Loops *Loops
 
 	mu      sync.Mutex
-	records []*record
+	records []*record // in the order of Begin; only ever appended to
 }
 
 // A record is a call that Begin has accepted.
 type record struct {
 	*Call
-	Effects // zero until the call has ended
+	Effects // zero until the call has ended; guarded by Calls.mu
 }
 
-// Key is the context key of the *Calls of a reconcile.
-type Key struct{}
+// Effects lists the children that a call has created and deleted.
+type Effects struct{ Created, Deleted []Child }
 
-// Ensure returns a context that carries a Calls. The context of a controller's reconcile already
-// has one, and is returned unchanged.
-func Ensure(ctx context.Context) context.Context {
-	if ctx.Value(Key{}) != nil {
-		return ctx
-	}
-	return context.WithValue(ctx, Key{}, new(Calls))
-}
-
-// From returns the Calls in ctx, or an empty one if there is none.
-func From(ctx context.Context) *Calls {
-	if calls, ok := ctx.Value(Key{}).(*Calls); ok {
-		return calls
-	}
-	return new(Calls)
-}
-
-// Conflict returns an error if want, a child of call, conflicts with an earlier call for another
-// set of the same owner.
+// Conflict returns an error if want, a child of call, conflicts with an earlier sibling of call. A
+// sibling is a call for another set of the same owner.
 func (c *Calls) Conflict(ctx context.Context, call *Call, want Want) error {
+	// The checks can send requests, so they must not run under the lock.
 	c.mu.Lock()
-	records := c.records // only ever appended to, so the lock need not be held during a request
+	records := c.records
 	c.mu.Unlock()
 
 	for _, earlier := range records {
 		if !earlier.isSiblingOf(call) {
 			continue
 		}
-		err := earlier.conflictWith(ctx, call, want)
-		if err != nil {
+		pair := siblings{earlier: earlier.Call, later: call}
+		if err := pair.check(ctx, want); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Begin records the start of call, or rejects it because of a disputed child: one that call wants
-// and an earlier call for the same set prunes, or the other way round. A dispute is tolerated
-// unless it would destroy data or is a loop.
+// Begin records the start of call, or rejects it and returns the disputed child that is the reason.
+// A rejected call must write nothing.
 func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	for _, earlier := range c.ofSameSet(call) {
-		onlyInEarlier, onlyInThis := earlier.prunedBy(call), call.prunedBy(earlier.Call)
-		for _, want := range slices.Concat(onlyInEarlier, onlyInThis) {
-			// If this call would delete the data, reject it whichever client it uses. If it only
-			// adds data that the earlier call prunes, that is harmless in another cluster.
-			losesData := want.IsUnique || (want.HasData && (earlier.Wanted[want.Child] || earlier.hasClusterOf(call)))
-
-			// Each call has children that the other prunes, and this one would delete what the
-			// earlier one has just created. That is a loop, whatever the owner's spec is.
-			undoesEarlier := len(onlyInThis) > 0 && slices.Contains(earlier.Created, want.Child)
-			if undoesEarlier {
-				c.Loops.confirm(call.inAnyGeneration(), want.Child)
-			}
-
-			if losesData || undoesEarlier || c.Loops.stops(call, want.Child) || c.Loops.stops(call.inAnyGeneration(), want.Child) {
-				return want.Child, true
-			}
+	for _, earlier := range c.records {
+		if !earlier.hasSetOf(call) {
+			continue
+		}
+		if child, harmful := c.checkDisputes(earlier, call); harmful {
+			return child, true
 		}
 	}
 
@@ -95,53 +81,90 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	return Child{}, false
 }
 
+// checkDisputes returns the first child over which two calls for one set would lose data or loop.
+// It records each loop that it finds in c.Loops. The caller must hold c.mu.
+func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, harmful bool) {
+	dropped := earlier.prunedBy(later)
+	added := later.prunedBy(earlier.Call)
+
+	// The later call is about to delete the dropped children.
+	for _, want := range dropped {
+		// If each call prunes children of the other, and one was only just created, this is no
+		// replacement. It is a loop, which need not be seen to repeat.
+		if len(added) > 0 && slices.Contains(earlier.Created, want.Child) {
+			c.Loops.confirmForAnySpec(later, want.Child)
+			return want.Child, true
+		}
+
+		losesData := want.IsUnique || want.HasData
+		if losesData || c.Loops.renewIfKnown(later, want.Child) {
+			return want.Child, true
+		}
+	}
+
+	// The earlier call will delete the added children in the next reconcile. It cannot reach their
+	// stored data if it writes to another cluster.
+	for _, want := range added {
+		losesData := want.IsUnique || (want.HasData && earlier.hasClusterOf(later))
+		if losesData || c.Loops.renewIfKnown(later, want.Child) {
+			return want.Child, true
+		}
+	}
+	return Child{}, false
+}
+
 // End records the effects of a call that Begin has accepted.
 //
-// It returns the Namespaces and CRDs on which the caller must call RetainIfHolding: those of this
-// call that contain a retained child of another set, and those of other sets that contain one of
-// this call.
+// It returns the Namespaces and CRDs ("holders") whose garbage collection would delete a child that
+// another set retains. The caller must protect each of them with its RetainIfHolding.
 func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// Find the children on which this call and another for the same set undid each other's work.
-	undone := map[Child]bool{}
-	for _, r := range c.ofSameSet(call) {
+	for _, r := range c.records {
 		if r.Call == call {
 			r.Effects = effects
+		}
+	}
+
+	c.countUndone(call, effects.Deleted)
+	return c.holdersToRetain(call)
+}
+
+// countUndone tells c.Loops about each child on which call has undone the work of another call for
+// the same set. deleted is what call has deleted. The caller must hold c.mu.
+func (c *Calls) countUndone(call *Call, deleted []Child) {
+	undone := map[Child]bool{}
+	for _, other := range c.records {
+		if other.Call == call || !other.hasSetOf(call) {
 			continue
 		}
 
-		// A deleted child that this call wants counts even if it was not recreated. If it has a
-		// finalizer, only a later reconcile can recreate it.
-		for _, child := range slices.Concat(r.Deleted, effects.Deleted) {
-			if call.Wanted[child] || slices.Contains(r.Created, child) {
+		// A deletion was wasted if call wants the child, or the other call has just created it.
+		// Wanting it is enough, because a finalizer can delay its return until a later reconcile.
+		for _, child := range slices.Concat(other.Deleted, deleted) {
+			if call.Wanted[child] || slices.Contains(other.Created, child) {
 				undone[child] = true
 			}
 		}
 
-		// Do not count the same deletion again when a later call ends.
-		r.Deleted = slices.DeleteFunc(r.Deleted, func(child Child) bool { return undone[child] })
+		// Do not count the same deletion again when a third call ends.
+		other.Deleted = slices.DeleteFunc(other.Deleted, func(child Child) bool { return undone[child] })
 	}
 
 	for child := range undone {
 		c.Loops.count(call, child)
 	}
+}
 
-	for _, r := range c.records {
-		if r.isSiblingOf(call) && !call.isApartFrom(r.Call) {
-			holders = slices.Concat(holders, r.holdersOf(call), call.holdersOf(r.Call))
+// holdersToRetain returns the holders of call that contain a retained child of a sibling in the
+// same cluster, and the other way round. The caller must hold c.mu.
+func (c *Calls) holdersToRetain(call *Call) []Want {
+	var holders []Want
+	for _, other := range c.records {
+		if other.isSiblingOf(call) && !call.isApartFrom(other.Call) {
+			holders = slices.Concat(holders, other.holdersOf(call), call.holdersOf(other.Call))
 		}
 	}
 	return holders
-}
-
-// ofSameSet returns the records with the owner and field owner of call. The caller must hold c.mu.
-func (c *Calls) ofSameSet(call *Call) (same []*record) {
-	for _, r := range c.records {
-		if r.hasOwnerOf(call) && r.FieldOwner == call.FieldOwner {
-			same = append(same, r)
-		}
-	}
-	return same
 }

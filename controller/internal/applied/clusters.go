@@ -25,12 +25,12 @@ func (c *Call) hasClusterOf(other *Call) bool {
 	return !reflect.ValueOf(c.Cluster).Comparable() || c.Cluster == other.Cluster
 }
 
-// unlessApart returns conflict, unless c and the later call are for different clusters. The
-// conflict is about holder, a Namespace or CRD whose deletion would destroy retained data.
+// errorIfSameCluster returns conflict, unless c and the later call are for different clusters.
+// The conflict is about holder, a Namespace or CRD whose deletion would destroy retained data.
 //
 // Because data is at stake, both servers are asked for holder. The clusters differ if only one has
 // it, or if its UIDs differ. If the responses are inconclusive, the clients' configs decide.
-func (c *Call) unlessApart(ctx context.Context, later *Call, holder Want, conflict error) error {
+func (c *Call) errorIfSameCluster(ctx context.Context, later *Call, holder Want, conflict error) error {
 	if c.hasClusterOf(later) {
 		return conflict
 	}
@@ -88,7 +88,7 @@ func (c *Call) sharesChild(ctx context.Context, later *Call, ourChild, theirChil
 	return ourErr == nil && theirErr == nil && ourUID != "" && ourUID == theirUID
 }
 
-// isApartFrom reports whether unlessApart has recorded that earlier is for another cluster than c.
+// isApartFrom reports whether earlier has been found to be for another cluster than c.
 func (c *Call) isApartFrom(earlier *Call) bool { return slices.Contains(c.otherClusterCalls, earlier) }
 
 // comparisonContext returns the context for reading an object from both servers. If they are

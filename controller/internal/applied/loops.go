@@ -42,38 +42,60 @@ type loopKey struct {
 	child      Child
 }
 
-func (l *Loops) get(call *Call, child Child) int {
+// anyGeneration replaces the owner's generation in the key of a loop that does not depend on the
+// spec. No object has this generation.
+const anyGeneration = -1
+
+func keyForCurrentSpec(call *Call, child Child) loopKey {
+	return loopKey{owner: call.Owner, fieldOwner: call.FieldOwner, child: child}
+}
+
+func keyForAnySpec(call *Call, child Child) loopKey {
+	key := keyForCurrentSpec(call, child)
+	key.owner.Generation = anyGeneration
+	return key
+}
+
+// count records that two calls have undone each other's work on child once more.
+func (l *Loops) count(call *Call, child Child) {
+	key := keyForCurrentSpec(call, child)
+	l.set(key, l.get(key)+1, loopPause)
+}
+
+// confirmForAnySpec marks child as being in a loop, which a change of the owner's spec does not
+// end.
+func (l *Loops) confirmForAnySpec(call *Call, child Child) {
+	l.set(keyForAnySpec(call, child), loopCount, loopMemory)
+}
+
+// renewIfKnown reports whether child is known to be in a loop. If so, it remembers the loop for
+// another loopMemory.
+func (l *Loops) renewIfKnown(call *Call, child Child) bool {
+	for _, key := range []loopKey{keyForCurrentSpec(call, child), keyForAnySpec(call, child)} {
+		if l.get(key) >= loopCount {
+			l.set(key, loopCount, loopMemory)
+			return true
+		}
+	}
+	return false
+}
+
+func (l *Loops) get(key loopKey) int {
 	if l == nil {
 		return 0
 	}
 
 	l.initOnce.Do(func() { l.counts = cache.NewExpiring() })
-	stored, _ := l.counts.Get(loopKey{call.Owner, call.FieldOwner, child})
+	stored, _ := l.counts.Get(key)
 	count, _ := stored.(int)
 	return count
 }
 
-func (l *Loops) set(call *Call, child Child, count int, ttl time.Duration) {
+func (l *Loops) set(key loopKey, count int, ttl time.Duration) {
 	if l == nil {
 		return
 	}
 
 	l.initOnce.Do(func() { l.counts = cache.NewExpiring() })
-	l.counts.Set(loopKey{call.Owner, call.FieldOwner, child}, count, ttl)
+	l.counts.Set(key, count, ttl)
 }
-
-// stops reports whether call must be rejected because child is in a loop. If so, it renews the
-// record of the loop.
-func (l *Loops) stops(call *Call, child Child) bool {
-	inLoop := l.get(call, child) >= loopCount
-	if inLoop {
-		l.confirm(call, child)
-	}
-	return inLoop
-}
-
-// count records that two calls have undone each other's work on child once more.
-func (l *Loops) count(call *Call, child Child) { l.set(call, child, l.get(call, child)+1, loopPause) }
-
-// confirm marks child as being in a loop for the next loopMemory.
-func (l *Loops) confirm(call *Call, child Child) { l.set(call, child, loopCount, loopMemory) }

@@ -1,0 +1,139 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package applied
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// This file compares siblings: two calls of Apply for different sets of children with one owner.
+// Siblings never prune each other's children, but they can conflict in two ways:
+//
+//   - Both want the same child. Each would label it as a member of its own set in every reconcile.
+//   - One wants a holder, which is a Namespace or a CRD. The other wants a retained child inside
+//     it, which must never be deleted. Kubernetes would delete that child along with the holder.
+//
+// Neither is a conflict if the calls write to different clusters. Finding that out can take
+// requests, so it is checked last.
+
+// ErrShared is wrapped by the error for a child that two sets want.
+var ErrShared = errors.New("the child is also in the set")
+
+// siblings is a pair of calls for different sets of one owner, in the order in which they began.
+type siblings struct{ earlier, later *Call }
+
+// check returns an error if a child of the later call conflicts with a child of the earlier one.
+// The caller reports the error for laterChild, so the message does not repeat that name.
+func (s siblings) check(ctx context.Context, laterChild Want) error {
+	// Most children can have no part in either conflict, and need no search.
+	mayConflict := s.earlier.Wanted[laterChild.Child] || laterChild.Retained || laterChild.isHolder()
+	if !mayConflict {
+		return nil
+	}
+
+	for _, earlierChild := range s.earlier.Wants {
+		if err := s.checkShared(ctx, earlierChild, laterChild); err != nil {
+			return err
+		}
+		if s.earlier.wouldDeleteAlong(earlierChild, laterChild) {
+			lossErr := fmt.Errorf("the child would be deleted with %s: %s",
+				earlierChild, s.earlier.howToProtect(earlierChild, laterChild))
+			return s.earlier.errorIfSameCluster(ctx, s.later, earlierChild, lossErr)
+		}
+		if s.later.wouldDeleteAlong(laterChild, earlierChild) {
+			lossErr := fmt.Errorf("%s would be deleted with this child: %s",
+				earlierChild, s.later.howToProtect(laterChild, earlierChild))
+			return s.earlier.errorIfSameCluster(ctx, s.later, laterChild, lossErr)
+		}
+	}
+	return nil
+}
+
+// checkShared returns an error if the two children are one object, which the sets cannot share.
+func (s siblings) checkShared(ctx context.Context, earlierChild, laterChild Want) error {
+	if earlierChild.Child != laterChild.Child || canShare(earlierChild, laterChild) {
+		return nil
+	}
+
+	isOneObject := s.earlier.sharesChild(ctx, s.later, earlierChild, laterChild) // may send requests
+	if !isOneObject {
+		return nil
+	}
+	return fmt.Errorf("%w %q: pass it to only one of the sets", ErrShared, s.earlier.FieldOwner)
+}
+
+// canShare reports whether two sets can apply one child without overwriting each other forever.
+func canShare(a, b Want) bool {
+	// Only on a retained child do all sets write the same labels.
+	if !a.Retained || !b.Retained {
+		return false
+	}
+
+	// Values that are written only at the creation may differ, such as two generated passwords.
+	if a.IsUnique || b.IsUnique {
+		return true
+	}
+	return !differ(a.Fields, b.Fields)
+}
+
+// differ reports whether two manifests set the same field to different values.
+func differ(ours, theirs map[string]any) bool {
+	for name, ourValue := range ours {
+		theirValue, found := theirs[name]
+		switch ourValue := ourValue.(type) {
+		case []any:
+			// Different lists need not conflict, because the server may merge their items.
+		case map[string]any:
+			inner, _ := theirValue.(map[string]any)
+			if differ(ourValue, inner) {
+				return true
+			}
+		default:
+			if found && ourValue != theirValue {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// wouldDeleteAlong reports whether child, which belongs to a sibling, is retained and would still
+// be lost if the set of c pruned holder.
+func (c *Call) wouldDeleteAlong(holder, child Want) bool {
+	if !child.Retained || holder.Retained {
+		return false
+	}
+
+	// A set spares a holder with retained objects, but looks for them only among its own Kinds.
+	return holder.Content.Has(child.Child) && !slices.Contains(c.Kinds, child.Kind)
+}
+
+// howToProtect returns the advice for a child for which wouldDeleteAlong is true.
+func (c *Call) howToProtect(holder, child Want) string {
+	return fmt.Sprintf("add %s to the Kinds of the set %q, or give that %s the rule Retain too",
+		child.Kind.Kind, c.FieldOwner, holder.Kind.Kind)
+}
+
+// holdersOf returns the holders of c whose garbage collection would also delete a retained child of
+// sibling.
+func (c *Call) holdersOf(sibling *Call) []Want {
+	hasRetainedChild := Contents{}
+	for _, want := range sibling.Wants {
+		if want.Retained {
+			hasRetainedChild.Add(want.Child)
+		}
+	}
+
+	var holders []Want
+	for _, want := range c.Wants {
+		isDeletedWithOwner := want.RetainIfHolding != nil && !want.Retained
+		if isDeletedWithOwner && hasRetainedChild[want.Content] {
+			holders = append(holders, want)
+		}
+	}
+	return holders
+}
