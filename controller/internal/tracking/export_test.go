@@ -13,7 +13,7 @@ import (
 // function that counts the tracker's entries at any later time. The count must be zero once the
 // objects of all keys are gone.
 func Size[request comparable](ctx context.Context) func() int {
-	state := ctx.Value(extension.ReadObserverKey{}).(*reader[request]).run
+	state := ctx.Value(extension.ReadObserverKey{}).(*readSet[request]).run
 	return func() int {
 		state.mu.Lock()
 		defer state.mu.Unlock()

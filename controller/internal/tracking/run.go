@@ -36,7 +36,7 @@ type run[request comparable] struct {
 	mu      sync.Mutex // also guards all readers and indexes
 	watches map[extension.Feed]*watch[request]
 	missing map[missingKey]*missingKind[request] // kinds that cannot be watched yet
-	readers map[request]*reader[request]         // the latest reconcile of each key
+	readers map[request]*readSet[request]        // the latest reconcile of each key
 	peak    int                                  // the maximum of len(readers), for dropGone
 }
 
@@ -48,7 +48,7 @@ type watch[request comparable] struct {
 	kind         schema.GroupKind
 	owns         []Owned
 	filters      []Filter
-	notes        index[*reader[request]]
+	notes        index[*readSet[request]]
 	wasRemoved   atomic.Bool // the result of feed.IsRemoved at the last check
 }
 
@@ -58,14 +58,14 @@ func (r *run[request]) WaitForSync(context.Context) error { return nil }
 // Done implements source.Run.
 func (r *run[request]) Done() <-chan struct{} { return r.done }
 
-// begin returns the reader for a new reconcile of key. It drops the notes of the previous
+// begin returns the readSet for a new reconcile of key. It drops the notes of the previous
 // reconcile, because only what the new one reads can affect its result.
-func (r *run[request]) begin(key request) *reader[request] {
-	next := &reader[request]{run: r, key: key, active: &activity{}}
+func (r *run[request]) begin(key request) *readSet[request] {
+	next := &readSet[request]{run: r, key: key, reconcile: &reconcileState{}}
 	next.name, _ = embedded.Find[types.NamespacedName](key)
 	if r.declared.For != nil {
-		// After an error, subject stays nil and the key's object never counts as deleted.
-		next.subject, _ = r.cache.FeedOf(r.ctx, extension.Read{Into: r.declared.For})
+		// After an error, the feed stays nil and the key's object never counts as deleted.
+		next.ownObjectFeed, _ = r.cache.FeedOf(r.ctx, extension.Read{Into: r.declared.For})
 	}
 
 	r.mu.Lock()
@@ -80,7 +80,7 @@ func (r *run[request]) begin(key request) *reader[request] {
 
 // end marks the reconcile of rd as finished. Its notes stay in effect, unless the key's own object
 // no longer exists.
-func (r *run[request]) end(rd *reader[request]) {
+func (r *run[request]) end(rd *readSet[request]) {
 	if !r.sawRead.Load() && !r.sawRead.Swap(true) {
 		log.FromContext(r.ctx).Info("TrackReads has seen no read in the first reconcile. " +
 			"It tracks only reads with the reconcile's context, by a client that reads from the manager's cache")
@@ -88,18 +88,18 @@ func (r *run[request]) end(rd *reader[request]) {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	rd.active = nil
-	if len(rd.notes) == 0 || rd.isGone() {
+	rd.reconcile = nil
+	if len(rd.notes) == 0 || rd.ownObjectIsGone() {
 		r.drop(rd)
 	}
 }
 
-// drop removes a reader with its notes. The caller holds mu.
-func (r *run[request]) drop(old *reader[request]) {
+// drop removes a readSet with its notes. The caller holds mu.
+func (r *run[request]) drop(old *readSet[request]) {
 	for _, n := range old.notes {
 		n.remove()
 	}
-	old.notes, old.active = nil, nil
+	old.notes, old.reconcile = nil, nil
 	if r.readers[old.key] == old {
 		delete(r.readers, old.key)
 	}

@@ -68,7 +68,7 @@ func (t *Tracker[request]) StartRun(ctx context.Context, queue workqueue.TypedRa
 		done:     make(chan struct{}),
 		watches:  map[extension.Feed]*watch[request]{},
 		missing:  map[missingKey]*missingKind[request]{},
-		readers:  map[request]*reader[request]{},
+		readers:  map[request]*readSet[request]{},
 	}
 	t.current.Store(r)
 

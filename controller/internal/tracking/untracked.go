@@ -20,7 +20,7 @@ var _ reads.Tracker = watcher[string]{}
 // whose reads cannot be tracked. Unless Owns or Watches covers the kind, it warns that changes to
 // such children go unnoticed. The warning is logged only once for each controller.
 func (w watcher[request]) ChildIsUntracked(ctx context.Context, kind schema.GroupKind) {
-	loops, declared := applied.From(ctx).Loops, w.reader.run.declared
+	loops, declared := applied.From(ctx).Loops, w.readSet.run.declared
 	isOwned := slices.ContainsFunc(declared.Owns, func(own Owned) bool { return declared.hasKind(own.Object, kind) })
 	if loops == nil || isOwned || declared.watches(kind) {
 		return

@@ -39,19 +39,19 @@ type missingKey struct {
 // its CRD is installed.
 type missingKind[request comparable] struct {
 	read  extension.Read // a read of the kind, with which retryMissing tries again
-	notes index[*reader[request]]
+	notes index[*readSet[request]]
 }
 
 // noteMissing arranges for the key to be queued once the kind of read can be watched.
-func (r *reader[request]) noteMissing(read extension.Read) {
+func (s *readSet[request]) noteMissing(read extension.Read) {
 	key := missingKey{read.Kind, reflect.TypeOf(read.Into), read.Live}
-	r.run.mu.Lock()
-	defer r.run.mu.Unlock()
-	if r.active == nil {
+	s.run.mu.Lock()
+	defer s.run.mu.Unlock()
+	if !s.isReconciling() {
 		return
 	}
 
-	m := r.run.missing[key]
+	m := s.run.missing[key]
 	if m == nil {
 		// The read is kept, so replace the caller's object with an empty one of the same type.
 		blank := reflect.New(key.into.Elem()).Interface().(runtime.Object)
@@ -60,10 +60,10 @@ func (r *reader[request]) noteMissing(read extension.Read) {
 		}
 		read.Into = blank
 		m = &missingKind[request]{read: read}
-		r.run.missing[key] = m
+		s.run.missing[key] = m
 	}
 
-	r.notes = append(r.notes, m.notes.add(r, nil, property{}))
+	s.notes = append(s.notes, m.notes.add(s, nil, property{}))
 }
 
 // maintain runs the periodic checks for changes that produce no event. When the controller stops,
@@ -142,7 +142,7 @@ func (r *run[request]) noticeRemovals() {
 
 // wake queues all readers in notes. It calls forget and collects the readers in one critical
 // section, so that no note can be added in between.
-func (r *run[request]) wake(notes *index[*reader[request]], forget func()) {
+func (r *run[request]) wake(notes *index[*readSet[request]], forget func()) {
 	r.mu.Lock()
 	forget()
 	readers := notes.allReaders()
@@ -161,7 +161,7 @@ func (r *run[request]) dropGone() {
 	defer r.mu.Unlock()
 
 	for _, reader := range r.readers {
-		if reader.active == nil && reader.isGone() {
+		if !reader.isReconciling() && reader.ownObjectIsGone() {
 			r.drop(reader)
 		}
 	}
