@@ -17,6 +17,12 @@ var captions = map[string]string{
 	"busy cache": "The cost of one call or event among many. " +
 		"A repeated `Get` reads the same object each time, so that object stays decoded.",
 
+	"hard cases": "The cost of one call or event in programs that are unlike the operator above, and the heap while they are busy. " +
+		"*Not packed* is the same program with the kind [stored decoded](cache.md#memory).",
+
+	"garbage collector": "Go collects garbage more often on a small heap. " +
+		"With `GOGC=400`, Wherry gives up some of the saved memory for CPU time. controller-runtime has Go's default in all rows.",
+
 	"few resources": "The operator of the first table, at a restart in a small cluster.",
 
 	"binary size": "Stripped binaries. A program on compat contains client-go's scheme, and so all API groups.",

@@ -33,9 +33,10 @@ var (
 // operator is one build and configuration of programs/operator, with its measurements.
 type operator struct {
 	lib            library
-	tags           string // build tags, each after a comma
-	skipsUnchanged bool   // it runs with SkipUnchangedWrites
-	cachesSecrets  bool   // overrides the default of a new project
+	tags           string   // build tags, each after a comma
+	skipsUnchanged bool     // it runs with SkipUnchangedWrites
+	cachesSecrets  bool     // overrides the default of a new project
+	env            []string // added to its environment
 
 	// prepare sets these.
 	cluster  *cluster
@@ -144,6 +145,9 @@ func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 		o.args = append(o.args, "-options", withoutDisableFor)
 		name += "-cached-secrets"
 	}
+	for _, variable := range o.env {
+		name += "-" + variable
+	}
 	if strings.Contains(o.tags, ",project") {
 		o.args = append(o.args, "-metrics-cert-path", b.dir)
 	}
@@ -220,7 +224,7 @@ func (o *operator) start(name string, startCost *samples, churn bool) error {
 		return nil
 	}
 
-	err = c.run(o.path, args, func(p process) error {
+	err = c.runWithEnv(o.path, args, o.env, func(p process) error {
 		if err := measurePhase(p, c.apps, startCost); err != nil {
 			return err
 		}

@@ -38,12 +38,18 @@ const logTail = 2000
 // run starts a program with the cluster's kubeconfig, calls use, and waits for the program to
 // exit.
 func (c *cluster) run(path string, args []string, use func(process) error) error {
+	return c.runWithEnv(path, args, nil, use)
+}
+
+// runWithEnv is like run, but adds env to the program's environment.
+func (c *cluster) runWithEnv(path string, args, env []string, use func(process) error) error {
 	ctx, cancel := c.stepContext()
 	defer cancel()
 
 	var log strings.Builder
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+c.kubeconfig)
+	cmd.Env = append(cmd.Env, env...)
 	cmd.Stderr = &log
 	input, err := cmd.StdinPipe()
 	if err != nil {

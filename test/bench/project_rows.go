@@ -29,6 +29,7 @@ type projects struct {
 	migrated    *operator // the same code on Wherry
 	fresh       *operator // as wherry new writes it; it reads each Secret from the server
 	freshCached *operator // the same binary as fresh, with cached Secrets
+	freshTuned  *operator // the same binary as fresh, with fewerCollections
 }
 
 func newProjects() projects {
@@ -37,15 +38,17 @@ func newProjects() projects {
 		migrated:    kubebuilderProject(compat),
 		fresh:       newProject(),
 		freshCached: newProject(),
+		freshTuned:  newProject(),
 	}
 	p.freshCached.cachesSecrets = true
+	p.freshTuned.env = []string{fewerCollections}
 	return p
 }
 
 // measureProjects measures the projects in alternating runs.
 func measureProjects(b *bench) ([]result, error) {
 	p, rounds := newProjects(), min(b.rounds, leastPairs)
-	for _, o := range []*operator{p.theirs, p.migrated, p.fresh, p.freshCached} {
+	for _, o := range []*operator{p.theirs, p.migrated, p.fresh, p.freshCached, p.freshTuned} {
 		if err := comparesFirst.prepare(b, b.resources, o); err != nil {
 			return nil, err
 		}
@@ -56,7 +59,9 @@ func measureProjects(b *bench) ([]result, error) {
 			return nil, err
 		}
 	}
-	return p.results(), nil
+
+	tuned := compare("new project, "+fewerCollections+": restart", p.freshTuned.restart, p.theirs.restart)
+	return append(p.results(), tuned...), nil
 }
 
 // results compares all phases of the new project, and the restarts of the others, with the project
@@ -71,7 +76,7 @@ func (p projects) results() []result {
 
 // runRound measures each project once. The migrated project restarts on the objects from
 // controller-runtime. The new one needs its own, because labels and field managers differ.
-// It then restarts on them once more, with cached Secrets.
+// It then restarts on them with cached Secrets, and with fewer garbage collections.
 func (p projects) runRound(churn bool) error {
 	if err := p.theirs.createAndRestart(churn); err != nil {
 		return err
@@ -82,7 +87,10 @@ func (p projects) runRound(churn bool) error {
 	if err := p.fresh.createAndRestart(churn); err != nil {
 		return err
 	}
-	return p.freshCached.start("restart", &p.freshCached.restart, false)
+	if err := p.freshCached.start("restart", &p.freshCached.restart, false); err != nil {
+		return err
+	}
+	return p.freshTuned.start("restart", &p.freshTuned.restart, false)
 }
 
 // measureSmallCluster compares the peak memory of the projects at a restart with few resources.

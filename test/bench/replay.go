@@ -33,9 +33,10 @@ const (
 // replay serves copies of a real server's objects. A real server could not send events as quickly
 // as a cache takes them.
 type replay struct {
-	lists   map[string][]byte // by resource
-	events  []byte            // the burst of pod events
-	release chan struct{}     // lets the watch of the pods send the events
+	lists       map[string][]byte // by resource
+	listsByPath map[string][]byte // for single namespaces; these take precedence
+	events      []byte            // the burst of pod events
+	release     chan struct{}     // lets the watch of the pods send the events
 }
 
 var (
@@ -202,12 +203,20 @@ func (r *replay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case query.Has("sendInitialEvents"):
 		http.Error(w, "lists are not streamed", http.StatusUnprocessableEntity)
 	case !query.Has("watch"):
-		_, _ = w.Write(r.lists[name])
+		_, _ = w.Write(r.listAt(req.URL.Path))
 	case name == "pods":
 		serveWatch(w, req, r.release, r.events)
 	default:
 		serveWatch(w, req, nil, nil) // the other kinds never change
 	}
+}
+
+// listAt returns the encoded list for the path of a request.
+func (r *replay) listAt(requestPath string) []byte {
+	if list, found := r.listsByPath[requestPath]; found {
+		return list
+	}
+	return r.lists[path.Base(requestPath)]
 }
 
 // serveWatch keeps a watch open, and sends the events each time that they are released.

@@ -175,13 +175,13 @@ func table(results []result) string {
 		}
 
 		lines := runs(section, func(r result) string { return r.Name })
-		full := grid(lines, fullHeading, fullCell)
 		if len(lines[0]) <= maxFullColumns {
-			b.WriteString(full)
+			b.WriteString(grid(lines, fullHeading, fullCell))
 			continue
 		}
 		b.WriteString(grid(lines, ratioHeading, ratioCell))
-		fmt.Fprintf(&b, "\n<details>\n<summary>The figures behind these ratios</summary>\n%s\n</details>\n", full)
+		figures := grid(lines, fullHeading, figuresCell)
+		fmt.Fprintf(&b, "\n<details>\n<summary>The figures behind these ratios</summary>\n%s\n</details>\n", figures)
 	}
 	return b.String()
 }
@@ -216,8 +216,11 @@ func fullHeading(r result) string { return string(r.Unit) }
 
 // fullCell returns the figures of both libraries, and their ratio.
 func fullCell(r result) string {
-	return fmt.Sprintf("%s / %s = **%.2f**%s", short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
+	return fmt.Sprintf("%s = **%.2f**%s", figuresCell(r), r.Ratio, r.Pairs.suffix())
 }
+
+// figuresCell returns only the figures of both libraries.
+func figuresCell(r result) string { return short(r.Ours) + " / " + short(r.Theirs) }
 
 // ratioHeading returns only what was measured, such as "live heap", because a ratio has no unit.
 func ratioHeading(r result) string {

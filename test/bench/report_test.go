@@ -66,7 +66,7 @@ func TestWideTableFoldsItsFigures(t *testing.T) {
 
 | | live heap, MB | CPU, s | requests |
 |---|--:|--:|--:|
-| restart | 30 / 90 = **0.33** | 3 / 4 = **0.75** (0.60 to 0.91 in 5 pairs) | 1508 / 8 = **188.50** |
+| restart | 30 / 90 | 3 / 4 | 1508 / 8 |
 
 </details>
 `

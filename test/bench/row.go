@@ -39,7 +39,9 @@ func rows() []row {
 		{name: "operator: projects", measure: measureProjects, formerly: []string{"as taught"}},
 		{name: "cache", measure: measureCache},
 		{name: "service", measure: measureService},
-		{name: "busy cache", measure: measureBusy},
+		{name: "busy cache", measure: busyTable.measure},
+		{name: "hard cases", measure: hardTable.measure},
+		{name: "garbage collector", measure: collectorTable.measure},
 		{name: "few resources", measure: measureSmallCluster, formerly: []string{"project", "small cluster"}},
 		{name: "binary size", measure: measureSizes, formerly: []string{"weight"}},
 		{name: "start", measure: measureStart},
@@ -75,10 +77,10 @@ type result struct {
 }
 
 var heading = fmt.Sprintf("Wherry is compared with controller-runtime (\"other\"), or for growth with itself at a tenth of the size.\n"+
-	"%-48s %-18s %8s %8s %6s", "", "", "Wherry", "other", "ratio")
+	"%-56s %-18s %8s %8s %6s", "", "", "Wherry", "other", "ratio")
 
 func (r result) String() string {
-	return fmt.Sprintf("%-48s %-18s %8s %8s %6.2f%s", r.Name, r.Unit, short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
+	return fmt.Sprintf("%-56s %-18s %8s %8s %6.2f%s", r.Name, r.Unit, short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
 }
 
 // samples has the figures of each round of one side.

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"log"
 	"net/http"
 
@@ -17,19 +16,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
-
-// warmUpReads is how often a read runs before it is measured.
-const warmUpReads = 10
 
 // The numbers of objects on the server.
 const (
@@ -58,6 +53,16 @@ func run(ctx context.Context) error {
 	flag.Func("options", "cache.Options as JSON", probe.Setter(&options.Cache))
 	flag.Parse()
 
+	switch *name {
+	case "debug page":
+		options.PprofBindAddress = "127.0.0.1:0"
+	case "scrape":
+		options.Cache.DefaultNamespaces = map[string]cache.Config{}
+		for i := range workload.Tenants {
+			options.Cache.DefaultNamespaces[workload.TenantName(i)] = cache.Config{}
+		}
+	}
+
 	ctrl.SetLogger(zap.New())
 	mgr, err := ctrl.NewManager(&rest.Config{Host: *server, QPS: -1}, options)
 	if err != nil {
@@ -66,8 +71,8 @@ func run(ctx context.Context) error {
 
 	var figures probe.Figures
 	switch *name {
-	case "owns", "watches":
-		figures, err = measureEvents(ctx, mgr, *server, *name == "owns")
+	case "owns", "debug page", "watches":
+		figures, err = measureEvents(ctx, mgr, *server, *name != "watches")
 	case "start":
 		figures, err = measureStart(ctx, mgr)
 	default:
@@ -76,6 +81,13 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	peak, err := probe.PeakMemory()
+	if err != nil {
+		return err
+	}
+	figures[probe.Peak] = peak / 1e6
+	figures[probe.Heap] = probe.LiveHeap() / 1e6
 	return figures.Report()
 }
 
@@ -83,71 +95,6 @@ func run(ctx context.Context) error {
 func start(ctx context.Context, mgr ctrl.Manager) {
 	go func() { log.Fatal(mgr.Start(ctx)) }()
 	<-mgr.Elected()
-}
-
-// A readCase is a read, and how often to repeat it for a measurable CPU time.
-type readCase struct {
-	times int
-	do    func() error
-}
-
-// readCases returns the reads by the value of -case.
-func readCases(ctx context.Context, c client.Client) (map[string]readCase, error) {
-	listExpecting := func(want int, list client.ObjectList, opts ...client.ListOption) error {
-		if err := c.List(ctx, list, opts...); err != nil {
-			return err
-		}
-		if got := meta.LenList(list); got != want {
-			return fmt.Errorf("the list has %d items, want %d", got, want)
-		}
-		return nil
-	}
-	twoGroups, err := labels.Parse(workload.Group + " in (3,250)") // of ten pods each
-	if err != nil {
-		return nil, err
-	}
-	appKey := client.ObjectKeyFromObject(workload.NewApp(0))
-	largeKey := client.ObjectKey{Namespace: "default", Name: workload.Large}
-
-	return map[string]readCase{
-		"shared pods": {times: 60, do: func() error {
-			return listExpecting(pods, &corev1.PodList{}, client.UnsafeDisableDeepCopy)
-		}},
-		"shared nodes": {times: 1000, do: func() error {
-			return listExpecting(nodes, &corev1.NodeList{}, client.UnsafeDisableDeepCopy)
-		}},
-		"nodes": {times: 150, do: func() error {
-			return listExpecting(nodes, &corev1.NodeList{})
-		}},
-		"in": {times: 1000, do: func() error {
-			return listExpecting(20, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: twoGroups})
-		}},
-		"large": {times: 200_000, do: func() error {
-			return c.Get(ctx, largeKey, &corev1.ConfigMap{})
-		}},
-		"app": {times: 50_000, do: func() error {
-			return c.Get(ctx, appKey, &workload.App{})
-		}},
-	}, nil
-}
-
-// measureReads returns the cost of one read from a warm cache.
-func measureReads(ctx context.Context, mgr ctrl.Manager, name string) (probe.Figures, error) {
-	start(ctx, mgr)
-	cases, err := readCases(ctx, mgr.GetClient())
-	if err != nil {
-		return nil, err
-	}
-	read, found := cases[name]
-	if !found {
-		return nil, fmt.Errorf("unknown case %q", name)
-	}
-
-	for range warmUpReads {
-		err = errors.Join(err, read.do())
-	}
-	figures, readErr := probe.Cost(read.times, func(int) error { return read.do() })
-	return figures, errors.Join(err, readErr)
 }
 
 // measureEvents returns the cost of one pod event. It measures from the start of the burst until

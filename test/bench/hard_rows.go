@@ -1,0 +1,42 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import "github.com/wherry-dev/wherry/test/bench/internal/probe"
+
+// fewerCollections is the setting of Go's garbage collector that "Tuning" in docs/production.md
+// suggests.
+const fewerCollections = "GOGC=400"
+
+var (
+	notPacked    = &remedy{title: "not packed", args: []string{`-options={"DefaultPacked": false}`}}
+	collectsLess = &remedy{title: fewerCollections, env: []string{fewerCollections}}
+)
+
+// hardTable has the uses of the cache that differ most from controller-runtime's cost.
+var hardTable = replayedTable{
+	newReplay: newHardReplay,
+	units:     []probe.Unit{probe.Heap, probe.Call, probe.Allocated},
+	cases: []replayedCase{
+		{flag: "list dashboards", title: "List of 300 ConfigMaps of 200 kB", remedy: notPacked},
+		{flag: "get dashboards", title: "Get of each of them in turn", remedy: notPacked},
+		{flag: "lister", title: "client-go lister, 10 in 5,000 pods", remedy: notPacked},
+		{flag: "two indexes", title: "List of 1 in 5,000 pods by two field indexes", remedy: notPacked},
+		{flag: "scrape", title: "scrape, with custom resources in 60 namespaces"},
+		{flag: "debug page", title: "pod event, with Owns and the debug page"},
+		{flag: "label", title: "List of 10 in 5,000 pods by a label"},
+	},
+}
+
+// collectorTable shows how much of Wherry's time goes to Go's garbage collector, which runs more
+// often on a small heap.
+var collectorTable = replayedTable{
+	newReplay: newReplay,
+	units:     []probe.Unit{probe.Peak, probe.Call},
+	cases: []replayedCase{
+		{flag: "watches", title: "pod event with a predicate", remedy: collectsLess},
+		{flag: "get pods", title: "Get of each of 5,000 pods in turn", remedy: collectsLess},
+		{flag: "list pods", title: "List of 5,000 pods", remedy: collectsLess},
+	},
+}

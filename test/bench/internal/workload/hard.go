@@ -1,0 +1,54 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// These are the sizes of the hard cases, for programs/busy and the server that replays objects.
+const (
+	// Dashboards is the number of large ConfigMaps.
+	Dashboards = 300
+	// Tenants is the number of namespaces that the cache watches one by one.
+	Tenants = 60
+	// AppsPerTenant is the number of Apps in each of those namespaces.
+	AppsPerTenant = 20
+	// PodsPerNode is the number of pods on a node. One of them is pending.
+	PodsPerNode = 50
+)
+
+// dashboardSize is the length of a dashboard's text.
+const dashboardSize = 200_000
+
+// TenantName returns the name of namespace i.
+func TenantName(i int) string { return fmt.Sprint("tenant-", i) }
+
+// NodeName returns the name of node i.
+func NodeName(i int) string { return fmt.Sprint("node-", i) }
+
+// DashboardName returns the name of large ConfigMap i, in the namespace default.
+func DashboardName(i int) string { return fmt.Sprint("dashboard-", i) }
+
+// NewDashboard returns large ConfigMap i. Its text has random parts, so that it does not compress
+// to almost nothing.
+func NewDashboard(i int) *corev1.ConfigMap {
+	const panel = `{"title": "panel %d", "query": "sum(rate(requests_%x[5m]))", "width": %d},` + "\n"
+
+	var text strings.Builder
+	numbers := rand.New(rand.NewPCG(1, uint64(i)))
+	for text.Len() < dashboardSize {
+		fmt.Fprintf(&text, panel, numbers.IntN(999), numbers.Uint32(), numbers.IntN(24))
+	}
+
+	return &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: DashboardName(i), ResourceVersion: "1"},
+		Data:       map[string]string{"dashboard.json": text.String()},
+	}
+}

@@ -1,0 +1,115 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"slices"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
+)
+
+// A replayedTable is measured by running programs/busy against a server that replays objects.
+type replayedTable struct {
+	newReplay func(*cluster) (*replay, error)
+	units     []probe.Unit // the columns
+	cases     []replayedCase
+}
+
+// A replayedCase is a line of a replayedTable.
+type replayedCase struct {
+	flag         string // the value of -case for programs/busy
+	title        string
+	packAllKinds bool    // Wherry runs with DefaultPacked
+	remedy       *remedy // adds a second line, if it is set
+}
+
+// A remedy is a setting with which Wherry runs once more. controller-runtime keeps its defaults.
+type remedy struct {
+	title     string
+	args, env []string
+}
+
+// measure returns the results of all lines.
+func (t replayedTable) measure(b *bench) (results []result, err error) {
+	c, err := b.cluster(b.resources)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := t.newReplay(c)
+	if err != nil {
+		return nil, err
+	}
+	server := httptest.NewServer(objects)
+	defer server.Close()
+
+	for _, line := range t.cases {
+		more, err := line.measure(b, c, server.URL)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", line.title, err)
+		}
+		results = append(results, more...)
+	}
+	return slices.DeleteFunc(results, func(r result) bool { return !slices.Contains(t.units, r.Unit) }), nil
+}
+
+// measure runs Wherry, controller-runtime and the remedy in turns. Both of Wherry's lines are
+// compared with the same runs of controller-runtime.
+func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result, error) {
+	args := []string{"-server", server, "-case", line.flag}
+	ours, theirs := &busyProgram{lib: compat, args: args}, &busyProgram{lib: upstream, args: args}
+	if line.packAllKinds {
+		ours.args = slices.Concat(args, []string{`-options={"DefaultPacked": true}`})
+	}
+
+	if line.remedy == nil {
+		if err := runInTurns(b, c, ours, theirs); err != nil {
+			return nil, err
+		}
+		return compare(line.title, ours.runs, theirs.runs), nil
+	}
+
+	tuned := &busyProgram{lib: compat, args: slices.Concat(ours.args, line.remedy.args), env: line.remedy.env}
+	if err := runInTurns(b, c, ours, theirs, tuned); err != nil {
+		return nil, err
+	}
+	return slices.Concat(
+		compare(line.title, ours.runs, theirs.runs),
+		compare(line.title+": "+line.remedy.title, tuned.runs, theirs.runs),
+	), nil
+}
+
+// A busyProgram is one build and configuration of programs/busy, with its measurements.
+type busyProgram struct {
+	lib       library
+	args, env []string
+	runs      samples
+}
+
+// runInTurns runs each program once in a round, for up to three rounds.
+func runInTurns(b *bench, c *cluster, programs ...*busyProgram) error {
+	for range min(b.rounds, 3) {
+		for _, program := range programs {
+			if err := program.run(b, c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// run adds one measurement to p.runs.
+func (p *busyProgram) run(b *bench, c *cluster) error {
+	path, err := b.build("busy", p.lib)
+	if err != nil {
+		return err
+	}
+
+	return c.runWithEnv(path, p.args, p.env, func(running process) error {
+		figures, err := running.report()
+		p.runs = append(p.runs, figures)
+		return err
+	})
+}
