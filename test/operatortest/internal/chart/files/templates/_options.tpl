@@ -83,8 +83,24 @@ The account of a Job or Pod is immutable, so a change would fail helm upgrade. O
     {{- $isHook := hasKey (.object.metadata.annotations | default dict) "helm.sh/hook" }}
     {{- $isImmutable := and (has .object.kind (list "Job" "Pod")) (not $isHook) }}
     {{- if and $sharesAccount (not $isImmutable) }}
-      {{- $_ := set .pod "serviceAccountName" $name }}
+      {{- $_ := set .pod "serviceAccountName" (include "PROJECT.accountBeforeUpgrade" (list $chart .object) | default $name) }}
     {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /*
+(chart, object): prints the account of the installed operator, if the object is a hook that runs before this upgrade.
+Helm has not yet created or bound a renamed account at that time, unless the account is a hook too.
+*/}}
+{{- define "PROJECT.accountBeforeUpgrade" }}
+  {{- $chart := first . }}
+  {{- $namespace := $chart.Release.Namespace }}
+  {{- $events := get ((last .).metadata.annotations | default dict) "helm.sh/hook" | toString }}
+  {{- $account := get $chart.objects (printf "v1 ServiceAccount %s/%s" $namespace $chart.facts.serviceAccount) | default dict }}
+  {{- $isAccountHook := hasKey (($account.metadata).annotations | default dict) "helm.sh/hook" }}
+  {{- if and $chart.Release.IsUpgrade (contains "pre-upgrade" $events) (not $isAccountHook) }}
+    {{- $installed := lookup "apps/v1" "Deployment" $namespace $chart.facts.deployment }}
+    {{- ((($installed.spec).template).spec).serviceAccountName | default "" }}
   {{- end }}
 {{- end }}
 
