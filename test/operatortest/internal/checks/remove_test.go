@@ -118,7 +118,8 @@ func TestDenialWithNotFound(t *testing.T) {
 		{
 			name:         "the removal of the finalizers",
 			script:       script{reconcile: withFinalizer(deploy, fails("stuck")), webhook: lacksSecret(isDeleted, "update")},
-			wantWarnings: []string{stopped, "^is not as before CheckSpecs", "its deletion did not finish"},
+			wantWarnings: []string{stopped, "^is not as before CheckSpecs", "did not finish, so CheckSpecs tried to remove the finalizers"},
+			wantNote:     "^CheckSpecs tried to remove the finalizers",
 		},
 		{
 			name:     "the deletion of a protected object",

@@ -27,11 +27,20 @@ func (d deletion) shouldFinish() bool {
 	return d.wasReady || d.variant.OnlyOmits
 }
 
-// A stuckDeletion is one that has ended only because the check removed the finalizers.
+// A stuckDeletion is one that the operator has not finished.
 type stuckDeletion struct {
 	deletion
 	finalizers []string
 	status     status // just before their removal
+	removalErr error  // why the check could not remove them, or nil
+}
+
+// remedy says what the check has done about d.
+func (d stuckDeletion) remedy() string {
+	if d.removalErr != nil {
+		return "tried to remove the finalizers"
+	}
+	return "removed the finalizers"
 }
 
 // cleanupLimit returns how many polls to wait for d, given the deletions that were stuck before. A
@@ -66,9 +75,9 @@ func (c *specCheck) reportStuckDeletions() {
 	for _, d := range c.stuck {
 		if d.wasReady {
 			ofReady = append(ofReady, d)
-			c.report.notef("CheckSpecs removed the finalizers of the object %s, which was ready.", d.variant.Name)
+			c.report.notef("CheckSpecs %s of the object %s, which was ready.", d.remedy(), d.variant.Name)
 		} else {
-			c.report.notef("CheckSpecs removed the finalizers of the object %s, which was not ready.", d.variant.Name)
+			c.report.notef("CheckSpecs %s of the object %s, which was not ready.", d.remedy(), d.variant.Name)
 		}
 	}
 	if len(ofReady) == 0 {
@@ -79,6 +88,6 @@ func (c *specCheck) reportStuckDeletions() {
 	if len(ofReady) > 1 {
 		others = fmt.Sprintf(" That happened %d times in all; go test -v lists them.", len(ofReady))
 	}
-	c.report.warnf("%s was ready, but its deletion did not finish, so CheckSpecs removed the finalizers %q.%s Check the cleanup: %s",
-		first.variant.Name, first.finalizers, others, first.status)
+	c.report.warnf("%s was ready, but its deletion did not finish, so CheckSpecs %s %q.%s Check the cleanup: %s",
+		first.variant.Name, first.remedy(), first.finalizers, others, first.status)
 }
