@@ -145,15 +145,20 @@ func TestWritesResumeAfterAFullDisk(t *testing.T) {
 	tests := map[string]struct {
 		failing    []string // the operations that find the disk full
 		shortWrite bool
+		reserved   bool // a copy-on-write file system can refuse a write even into reserved space
 	}{
 		"half of the frame is written":      {failing: []string{"write"}, shortWrite: true},
 		"no room even to truncate the file": {failing: []string{"write", "truncate", "sync"}},
+		"half of the frame, reserved space": {failing: []string{"write"}, shortWrite: true, reserved: true},
+		"no room even in reserved space":    {failing: []string{"write", "truncate", "sync"}, reserved: true},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			disk := newMemFS()
 			store := openTest(t, Options{Dir: fakeDir, FS: disk})
-			noError(t, store.log.file.Truncate(store.log.end)) // as on a system that cannot reserve space
+			if !tc.reserved {
+				noError(t, store.log.file.Truncate(store.log.end))
+			}
 			disk.fail = func(_ int, operation, _ string) (err error, shortWrite bool) {
 				if slices.Contains(tc.failing, operation) {
 					return syscall.ENOSPC, tc.shortWrite

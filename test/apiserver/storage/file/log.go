@@ -6,6 +6,7 @@ package file
 import (
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
@@ -124,7 +125,7 @@ func (l *log) append(kind frameType, count int, rev, now int64) error {
 		}
 		l.reserved = l.end
 		// Truncate only if needed: on a full disk that can fail too, which stops all later writes.
-		if l.mayHaveBytesAfterEnd() {
+		if l.mayEndWithTornFrame() {
 			// This must be synced: if only zeroes are missing, the frame could be complete after a power cut.
 			if err := errors.Join(l.file.Truncate(l.end), l.file.Sync()); err != nil {
 				return fmt.Errorf("remove an incomplete record from %s: %w", l.name, err)
@@ -145,11 +146,15 @@ func (l *log) append(kind frameType, count int, rev, now int64) error {
 	return nil
 }
 
-// mayHaveBytesAfterEnd reports whether a failed write may have left a part of its frame in the
-// file. The result of WriteAt cannot tell, because os.File reports 0 bytes after a short write.
-func (l *log) mayHaveBytesAfterEnd() bool {
-	size, err := l.file.Size()
-	return err != nil || size > l.end
+// mayEndWithTornFrame reports whether a failed write may have left a part of its frame in the file.
+// It has to read the file: os.File.WriteAt reports 0 bytes after a short write, and the file's size
+// includes the reserved space.
+func (l *log) mayEndWithTornFrame() bool {
+	var header, zeroes [frameHeaderSize]byte
+	if _, err := l.file.ReadAt(header[:], l.end); err != nil && !errors.Is(err, io.EOF) {
+		return true
+	}
+	return header != zeroes
 }
 
 // reserve makes sure that the segment has disk space up to end.
