@@ -8,9 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"path/filepath"
-
-	"k8s.io/klog/v2"
 )
 
 const (
@@ -41,10 +40,11 @@ func (s *Store) snapshotIfDue() {
 }
 
 // logSnapshotError logs the error of an automatic snapshot, which has no caller to return it to.
+// It does not use klog, whose output the apiserver program discards by default.
 func (s *Store) logSnapshotError(err error) {
 	endedByClose := errors.Is(err, ErrClosed) || errors.Is(err, context.Canceled)
 	if err != nil && !endedByClose {
-		klog.ErrorS(err, "A snapshot has failed, so the data folder grows until one succeeds", "dir", s.opts.Dir)
+		slog.Error("A snapshot has failed, so the data folder grows until one succeeds", "dir", s.opts.Dir, "err", err)
 	}
 }
 

@@ -4,16 +4,15 @@
 package file
 
 import (
+	stdlog "log"
 	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"github.com/go-logr/logr/funcr"
-	"k8s.io/klog/v2"
 )
 
 // No caller gets the error of an automatic snapshot, and without snapshots the log grows forever.
+// The error must reach the standard logger, which stays on when Kubernetes' logs are discarded.
 func TestFailedAutomaticSnapshotIsLogged(t *testing.T) {
 	tests := map[string]struct {
 		failingPrefix string // of the files that cannot be created
@@ -26,8 +25,8 @@ func TestFailedAutomaticSnapshotIsLogged(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			var logged strings.Builder
-			klog.SetLogger(funcr.New(func(_, line string) { logged.WriteString(line + "\n") }, funcr.Options{}))
-			defer klog.ClearLogger()
+			defer stdlog.SetOutput(stdlog.Writer())
+			stdlog.SetOutput(&logged)
 
 			synctest.Test(t, func(t *testing.T) {
 				disk := newMemFS()
