@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"github.com/rogpeppe/go-internal/diff"
 	"golang.org/x/mod/modfile"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
@@ -29,6 +30,8 @@ type project struct {
 	out       io.Writer     // receives messages for the user
 	todo      []string      // what the user has to do by hand, printed at the end
 
+	// knownModText is go.mod as this command last read or wrote it, or nil if that is unknown.
+	knownModText []byte
 	// alwaysTidy forces go mod tidy even if the version of Wherry does not change.
 	alwaysTidy bool
 	// checkpoint, if set, records the changes so far for Undo.
@@ -53,11 +56,36 @@ func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 		return nil, fmt.Errorf("%s is not the root of a Go module: pass the directory that contains go.mod", dir)
 	}
 
-	if p.mod, err = readMod(p.path("go.mod")); err != nil {
+	if err := p.loadMod(); err != nil {
 		return nil, err
 	}
 	p.workspace, err = findWorkspace(ctx, abs)
 	return p, err
+}
+
+// loadMod reads go.mod into p.mod.
+func (p *project) loadMod() (err error) {
+	p.rememberModText()
+	p.mod, err = readMod(p.path("go.mod"))
+	return err
+}
+
+func (p *project) rememberModText() {
+	p.knownModText, _ = content(p.path("go.mod")) // readMod and atomically report an unreadable file
+}
+
+// printOverwrittenEdits prints how go.mod has changed since this command last read or wrote it. Call
+// it before overwriting the file: downloads can take minutes, in which the user may save an edit.
+func (p *project) printOverwrittenEdits() {
+	known := p.knownModText
+	p.rememberModText()
+	if known == nil || bytes.Equal(known, p.knownModText) {
+		return
+	}
+
+	// The change can also come from a go command that has failed halfway.
+	p.say("Warning: %s changed while this command ran, and is being overwritten. If these edits are yours, make them again:\n%s",
+		p.path("go.mod"), diff.Diff("before", known, "after", p.knownModText))
 }
 
 // bareReplacePath matches a replace directive that the first version of make migrate wrote for a
@@ -130,10 +158,12 @@ func (p *project) complete(ctx context.Context) error {
 
 // update writes p.mod to go.mod, runs the go command with args outside of any workspace, and reads
 // the resulting go.mod back into p.mod.
-func (p *project) update(ctx context.Context, args ...string) (err error) {
+func (p *project) update(ctx context.Context, args ...string) error {
+	p.printOverwrittenEdits()
 	if err := writeMod(p.path("go.mod"), p.mod); err != nil {
 		return err
 	}
+	p.rememberModText()
 
 	// Record the changes first, because the process may be killed during minutes of downloads.
 	if p.checkpoint != nil {
@@ -145,8 +175,7 @@ func (p *project) update(ctx context.Context, args ...string) (err error) {
 	if _, err := tool.Run(ctx, p.dir, "go", args...); err != nil {
 		return explainRemoved(p, err)
 	}
-	p.mod, err = readMod(p.path("go.mod"))
-	return err
+	return p.loadMod()
 }
 
 // goInWorkspace runs the go command as the user does: in the workspace, if there is one.
@@ -163,8 +192,9 @@ func (p *project) goInWorkspace(ctx context.Context, args ...string) error {
 // Undo, both in p and in others, as well as go.work and go.work.sum. It cannot restore the vendor
 // directory, so change must replace that as its last step.
 func (p *project) atomically(change func() error, others ...*project) error {
+	modules := append([]*project{p}, others...)
 	var names []string
-	for _, m := range append([]*project{p}, others...) {
+	for _, m := range modules {
 		names = append(names, m.path("go.mod"), m.path("go.sum"),
 			m.path("go.mod"+backupSuffix), m.path("go.sum"+backupSuffix), m.path(recordFile))
 	}
@@ -185,6 +215,9 @@ func (p *project) atomically(change func() error, others ...*project) error {
 		return nil
 	}
 
+	for _, m := range modules {
+		m.printOverwrittenEdits()
+	}
 	for i, name := range names {
 		if err := setContent(name, originals[i]); err != nil {
 			// Stop at the first error. The backups follow go.mod and go.sum in names, so they

@@ -121,15 +121,15 @@ func (u undoing) run(ctx context.Context, r *record, useBackups bool) (err error
 }
 
 // restore replaces go.mod and go.sum with their backups, and reloads u.mod.
-func (u undoing) restore() (err error) {
+func (u undoing) restore() error {
+	u.printOverwrittenEdits()
 	for _, name := range []string{"go.sum", "go.mod"} {
 		if err := copyContent(u.path(name+backupSuffix), u.path(name)); err != nil {
 			return err
 		}
 	}
 
-	u.mod, err = readMod(u.path("go.mod"))
-	return err
+	return u.loadMod()
 }
 
 // merge reverts the recorded changes in go.mod line by line, so that the user's later edits are
