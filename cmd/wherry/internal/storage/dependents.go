@@ -171,7 +171,8 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 
 // inStorageVersion returns a custom resource in its storage version, because a patch through
 // another version drops the fields which that version lacks. It returns resource as it is if that
-// has no CRD, or if the storage version is not served.
+// has no CRD, or if the storage version is not served. In that case the patch can drop such fields,
+// as any other client's write does.
 func inStorageVersion(ctx context.Context, m *migration, resource schema.GroupVersionResource) (schema.GroupVersionResource, error) {
 	crd, err := get[definition](ctx, m, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"+resource.GroupResource().String())
 	if apierrors.IsNotFound(err) {
