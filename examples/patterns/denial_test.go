@@ -59,3 +59,29 @@ func TestDenialWith404IsReturned(t *testing.T) {
 		})
 	}
 }
+
+// Somebody else can delete an object between the read and the deletion. That is no failure.
+func TestDeletingWhatIsGoneSucceeds(t *testing.T) {
+	for name, all := range map[string]objects{
+		"restart": {restartIn("Deleting", time.Minute), pair(), member("p"), member("q")},
+		"remote":  {beingDeleted(remoteApp()), kubeconfig(), anchor()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			deletions := 0
+			w := newWorld(t, all...)
+			w.WithWatch = interceptor.NewClient(w.WithWatch, interceptor.Funcs{
+				Delete: func(
+					context.Context, client.WithWatch, client.Object, ...client.DeleteOption,
+				) error {
+					deletions++
+					return apierrors.NewNotFound(corev1.Resource("pods"), "p")
+				},
+			})
+
+			_, err := reconcilers(t, w)[name].Reconcile(t.Context(), request)
+
+			must(t, err)
+			wantEqual(t, "the deletions", deletions, 1)
+		})
+	}
+}

@@ -6,6 +6,7 @@ package patterns
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -204,8 +205,13 @@ func (r *RemoteAppReconciler) deleteAnchor(
 		// children. The UID protects a ConfigMap that has replaced the anchor since the read.
 		foreground := client.PropagationPolicy(metav1.DeletePropagationForeground)
 		sameUID := client.Preconditions{UID: &anchor.UID}
-		if err := spoke.Delete(ctx, anchor, foreground, sameUID); err != nil {
-			// Even NotFound can be a webhook's denial. The retry sees whether the anchor is gone.
+		err := spoke.Delete(ctx, anchor, foreground, sameUID)
+
+		// A webhook's denial can have the status NotFound too.
+		if apierrors.IsNotFound(err) && !strings.Contains(err.Error(), "denied the request") {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}
