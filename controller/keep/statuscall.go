@@ -104,21 +104,24 @@ func (s *statusCall) runWork(ctx context.Context, work workFunc) workResult {
 	workCtx = context.WithValue(workCtx, finalizerCallsKey{}, s.calls)
 
 	// A panic is detected without recover, so that it keeps its value and its stack.
-	hasReturned := false
+	hasPanicked := true
 	defer func() {
-		if !hasReturned {
+		if hasPanicked {
 			reportPanic(ctx, s.client, s.obj)
 		}
 	}()
 	result, workErr := work(workCtx)
-	hasReturned = true
+
+	// This calls the methods of the work's error, which can panic too.
+	workErr = replaceNilPointer(workErr)
+	state, failure := outcome.Of(workErr, s.isDeleting())
+	hasPanicked = false
 
 	// If the work has written obj, the response may have replaced the struct with the conditions.
 	if fields, err := statusFieldsOf(s.obj); err == nil {
 		s.fields = fields
 	}
 
-	state, failure := outcome.Of(workErr, s.isDeleting())
 	return workResult{result: result, returnedErr: workErr, failure: failure, state: state}
 }
 

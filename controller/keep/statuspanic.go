@@ -6,8 +6,10 @@ package keep
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
@@ -50,6 +52,16 @@ func storePanic(ctx context.Context, c client.Client, obj client.Object) error {
 	// also matches the joined error after a failed write.
 	if err == errPanicked {
 		return nil
+	}
+	return err
+}
+
+// replaceNilPointer returns err, unless it is a nil pointer whose method Error panics. In that case
+// it returns an error that names the type.
+func replaceNilPointer(err error) error {
+	isNilPointer := err != nil && apiutil.IsNil(err)
+	if isNilPointer && fmt.Sprint(err) == "<nil>" { // fmt prints that if Error panics
+		return fmt.Errorf("the function passed to keep.Status returned a nil %T as its error: return a plain nil", err)
 	}
 	return err
 }
