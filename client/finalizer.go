@@ -28,7 +28,8 @@ const maxFinalizerAttempts = 5
 // that others add at the same time are not lost. After a conflict, the object is read again with reader (or
 // with c, if reader is nil) and the patch is retried a few times; then the conflict is returned. The server
 // refuses new finalizers on an object that is being deleted: apierrors.IsInvalid or IsForbidden is true for
-// that error. If the object does not exist, apierrors.IsNotFound is true.
+// that error. If the object does not exist, apierrors.IsNotFound is true. It is false for a
+// webhook's denial, whatever its status.
 //
 // Use a reader that reads from the API server, such as a manager's GetAPIReader: a cache may not have the
 // change that caused the conflict yet.
@@ -48,7 +49,7 @@ func RemoveFinalizer(ctx context.Context, c Client, reader Reader, obj Object, f
 		left := slices.DeleteFunc(slices.Clone(have), func(f string) bool { return f == finalizer })
 		return left, len(left) != len(have)
 	})
-	return denial.IgnoreGone(err)
+	return IgnoreNotFound(err)
 }
 
 func changeFinalizers(
@@ -68,7 +69,7 @@ func changeFinalizers(
 		}
 		patch, err := finalizerPatch(obj, finalizers)
 		if err == nil {
-			err = c.Patch(ctx, obj, patch)
+			err = denial.WithoutNotFound(c.Patch(ctx, obj, patch))
 		}
 		if err == nil || !apierrors.IsConflict(err) || n == maxFinalizerAttempts {
 			return err

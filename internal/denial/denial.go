@@ -4,6 +4,7 @@
 package denial
 
 import (
+	"errors"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -23,6 +24,15 @@ func IsGone(err error) bool {
 func IgnoreGone(err error) error {
 	if IsGone(err) {
 		return nil
+	}
+	return err
+}
+
+// WithoutNotFound returns only the text of a denial whose status is NotFound, so that a caller's
+// IgnoreNotFound cannot hide it. It returns any other error, including nil, unchanged.
+func WithoutNotFound(err error) error {
+	if apierrors.IsNotFound(err) && Is(err) {
+		return errors.New(err.Error())
 	}
 	return err
 }

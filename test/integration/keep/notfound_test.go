@@ -69,6 +69,12 @@ func (f *fixture) clientWithoutGet() client.Client {
 	})
 }
 
+// wantDenial checks that err has a webhook's denial, and that IgnoreNotFound does not hide it.
+func (f *fixture) wantDenial(err error) {
+	f.Helper()
+	f.wantError(client.IgnoreNotFound(err), deniedText)
+}
+
 func cleanUpNothing() error { return nil }
 
 func TestDenialWith404OfANewFinalizerIsNotReady(t *testing.T) {
@@ -80,8 +86,15 @@ func TestDenialWith404OfANewFinalizerIsNotReady(t *testing.T) {
 		return err
 	})
 
-	f.wantError(err, deniedText)
+	f.wantDenial(err)
 	f.wantConditions(reconciling("Retrying"))
+}
+
+func TestDenialWith404OfAddFinalizerIsNoNotFound(t *testing.T) {
+	f := newFixture(t)
+	f.denyWith404("UPDATE", "sites", f.site)
+
+	f.wantDenial(client.AddFinalizer(t.Context(), liveClient, nil, f.site, backupFinalizer))
 }
 
 // Only a webhook's NotFound is an error. That of the server, or of a mock, means that all is done.
@@ -108,7 +121,7 @@ func TestNotFoundWhileRemovingAFinalizer(t *testing.T) {
 			f := withDeletedSite(t)
 			f.denyWith404("UPDATE", "sites", f.site)
 
-			f.wantError(remove(f, liveClient), deniedText)
+			f.wantDenial(remove(f, liveClient))
 		})
 		t.Run(name+", from the server", func(t *testing.T) {
 			f := withDeletedSite(t)
@@ -145,7 +158,7 @@ func TestNotFoundWhileDeletingAChild(t *testing.T) {
 			child := f.mustApplyChild(immutable, keep.Replace)
 			f.denyWith404("DELETE", "secrets", child)
 
-			f.wantError(deleteChild(f, liveClient), deniedText)
+			f.wantDenial(deleteChild(f, liveClient))
 			f.wantUnchanged(child)
 		})
 		t.Run(name+", from a mock", func(t *testing.T) {

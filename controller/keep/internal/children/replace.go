@@ -52,7 +52,7 @@ func (r replacement) run(ctx context.Context) error {
 
 	uid := r.old.GetUID()
 	if err := r.writer.delete(ctx, r.old, policy); denial.IgnoreGone(err) != nil {
-		return err
+		return denial.WithoutNotFound(err)
 	}
 	log.FromContext(ctx).Info("Deleted a child to replace it", "child", r.String())
 
