@@ -13,6 +13,12 @@ import (
 //
 // The methods in this file tell reads what is known about an informer's access to its namespace.
 // Without the option, all of them return false.
+//
+// The channel informer.forbidden has three states. It is nil if the option does not apply, open
+// until the API server first forbids the namespace, and closed from then on.
+//
+// An own write is a write by the client that reads from this cache. It is unconfirmed until the
+// informer's store has caught up with it.
 
 // isSkippable reports whether SkipForbiddenNamespaces applies to the informer.
 func (i *informer) isSkippable() bool { return i.forbidden != nil }
@@ -50,9 +56,10 @@ func (i *informer) mayBeGranted() bool {
 	return forbiddenFromTheStart || i.isForbiddenNow()
 }
 
-// mayLackAccess reports whether a read that has failed with err concerns a namespace that is
-// forbidden, or to which access was only presumed.
-func (i *informer) mayLackAccess(err error) bool {
+// isAccessInDoubt reports whether missing permissions may be why a read has failed with err. Either
+// err says so, or the read relied on mayBeGranted. That is only a guess, because the permission to
+// write does not imply the permission to read.
+func (i *informer) isAccessInDoubt(err error) bool {
 	refused := i.isSkippable() && apierrors.IsForbidden(err)
 	return refused || i.mayBeGranted()
 }

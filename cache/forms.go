@@ -89,11 +89,15 @@ func (h *handler) hold(event any, isInInitialList bool) {
 	}
 }
 
+// origin returns the informer that delivers h's events.
+func (h *handler) origin() *informer { return h.from }
+
+// originKind returns the form and version to which the origin belongs.
 func (h *handler) originKind() *kind { return h.of.kind }
 
 // waitFor blocks while p expects the event for obj, up to the time limit.
 func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
-	origin := h.from
+	origin := h.origin()
 	for {
 		// Take the channel before the check, so that no event in between is missed.
 		nextEvent := p.consistent.NextEvent()
@@ -101,8 +105,11 @@ func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
 			return
 		}
 
+		// Update the log, so that its oldest entry says when this event arrived.
 		h.arrivals.record(origin.store.Version())
-		waited := time.Since(h.arrivals.advanceTo(obj.GetResourceVersion()))
+		h.arrivals.dropBefore(obj.GetResourceVersion())
+		waited := time.Since(h.arrivals.oldest())
+
 		stopped := p.kind.isStopped() || h.originKind().isStopped() || isClosed(h.removed)
 		switch {
 		case stopped:
@@ -123,6 +130,8 @@ func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
 
 // expects reports whether p has yet to receive the event for obj, and is likely to receive it.
 func (p peer) expects(obj metav1.Object, origin *informer) bool {
+	// source.Version is the store's version, except that it is NoVersion while the store's objects
+	// date from before the server was restored from a backup.
 	peerVersion, eventVersion := p.source.Version(), obj.GetResourceVersion()
 	if ownwrites.AtLeast(peerVersion, eventVersion) {
 		return false // it has the event already
@@ -205,11 +214,12 @@ func (l *arrivalLog) record(storeVersion string) {
 	l.entries = append(l.entries, arrival{version: storeVersion, at: time.Now()})
 }
 
-// advanceTo drops the entries from before an event, and returns when that event arrived. It must be
-// called after record.
-func (l *arrivalLog) advanceTo(eventVersion string) time.Time {
+// dropBefore drops the entries from before an event, but always keeps the newest entry.
+func (l *arrivalLog) dropBefore(eventVersion string) {
 	for len(l.entries) > 1 && !ownwrites.AtLeast(l.entries[0].version, eventVersion) {
 		l.entries = l.entries[1:]
 	}
-	return l.entries[0].at
 }
+
+// oldest returns the time of the oldest entry. It must be called after record.
+func (l *arrivalLog) oldest() time.Time { return l.entries[0].at }

@@ -18,6 +18,15 @@ import (
 // A DeleteAllOf is the one write that changes many objects. If it succeeds, its response lists them
 // as they were before the deletion, and each gets a fact that later reads must agree with. If it
 // fails, it may still have deleted some, so a single fact puts all of them in doubt.
+//
+// A fact is a statement about the API server (see writes.go). Here it makes one of three claims:
+//
+//   - Deleting: the object has changed since the listed version, and is now gone or terminating.
+//   - Written: the store must show exactly the fact's object, or none if the fact has none.
+//   - Unknown: any selected object may have changed.
+//
+// A fact is also marked Unclear if even an up-to-date store may disagree with it. A List then
+// checks it with the API server, instead of only waiting for the watch.
 
 // recordDeleteAllOf records the facts about a DeleteAllOf.
 func (w *ownWrite) recordDeleteAllOf() {
@@ -58,8 +67,7 @@ func (w *ownWrite) recordDeletionOf(obj *metav1.PartialObjectMetadata) {
 		Objects:   map[string]ownwrites.Object{selection.Key(): w.summarize(obj)},
 		Unclear:   true, // another client may create the object again
 	}
-	waitedForFinalizers := ownwrites.Lingers(obj) && ptr.Deref(obj.DeletionGracePeriodSeconds, 0) == 0
-	if waitedForFinalizers {
+	if waitsOnlyForFinalizers(obj) {
 		// The object was already terminating, so the request has left it as the response shows it.
 		fact.Claim = ownwrites.Written
 		w.recordAt(fact, obj.ResourceVersion)
@@ -67,6 +75,13 @@ func (w *ownWrite) recordDeletionOf(obj *metav1.PartialObjectMetadata) {
 	}
 	fact.Claim = ownwrites.Deleting
 	w.recordWithoutVersion(fact)
+}
+
+// waitsOnlyForFinalizers reports whether obj is terminating, and has finalizers but no grace
+// period. Deleting such an object again changes nothing, whereas a grace period could still be
+// shortened.
+func waitsOnlyForFinalizers(obj *metav1.PartialObjectMetadata) bool {
+	return ownwrites.Lingers(obj) && ptr.Deref(obj.DeletionGracePeriodSeconds, 0) == 0
 }
 
 // unknownDeletions returns the fact for a DeleteAllOf that may have deleted any number of the
@@ -77,10 +92,23 @@ func (w *ownWrite) unknownDeletions() *ownwrites.Fact {
 	// A request that the server rejects may recur in every reconcile, so its fact must be cheap to
 	// check. Narrow the fact to the request's label selector. The price is that it misses an object
 	// to which another client gave those labels just before.
-	answered := w.outcome.StatusCode != 0 && w.outcome.StatusCode != http.StatusGatewayTimeout
-	hasSelector := w.request.List != nil && w.request.List.LabelSelector != nil
-	if answered && hasSelector && !w.reader.source.Status().ChangesLabels {
+	if w.mayNarrowByLabels() {
 		selection.Labels = ownwrites.ValidLabels(w.request.List.LabelSelector)
 	}
 	return factAboutSet(selection, ownwrites.Unknown)
+}
+
+// mayNarrowByLabels reports whether the fact about a failed DeleteAllOf may be limited to the
+// request's label selector.
+func (w *ownWrite) mayNarrowByLabels() bool {
+	// A missing response or a timeout is no rejection: the server may still be deleting.
+	rejected := w.outcome.StatusCode != 0 && w.outcome.StatusCode != http.StatusGatewayTimeout
+	hasSelector := w.request.List != nil && w.request.List.LabelSelector != nil
+	if !rejected || !hasSelector {
+		return false
+	}
+
+	// If the cache's transform changes labels, the selector may match other objects in the store
+	// than on the server.
+	return !w.reader.source.Status().ChangesLabels
 }

@@ -53,6 +53,7 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	wantsLatest := opts.ResourceVersion == latestState
 	isFirstPage := opts.Continue == ""
 
+	// After a restore, admit fails for every request that does not start over.
 	startsOver := wantsLatest && isFirstPage
 	if _, err := s.restore.admit(startsOver); err != nil {
 		return nil, err
@@ -81,9 +82,10 @@ func (s *Source) versionToList(requested string) string {
 		return latestState // the server's cache may lack this process's own writes
 	}
 
-	// If no event has followed the previous list, the reflector requests that list's version, which
-	// came from etcd. The watch cache of an older server reaches it only with the kind's next
-	// event, so the request would wait in vain.
+	// An older API server reads the latest state from etcd, but a given version from its own cache
+	// of the kind. etcd's version advances with writes to any kind, and that cache's only with writes
+	// to this kind. So if the reflector requests the version of its previous list, the server may
+	// wait in vain for its cache to get there.
 	if previous := s.latestListed.Load(); previous != nil && *previous == requested {
 		return latestState
 	}
@@ -130,8 +132,9 @@ func (s *Source) listCompleted() {
 	s.lists.Add(1)
 	s.continuity.listed()
 
-	// An object that could not be read may be readable in the new list. Make that count as an
-	// update, although its resourceVersion is the same.
+	// The store has a placeholder for each object that could not be decoded or transformed. The new
+	// list may bring that object in readable form, with the same resourceVersion. Outdate clears the
+	// placeholder's version, so that client-go delivers an update instead of assuming a resync.
 	for _, placeholder := range s.Unreadables() {
 		placeholder.Outdate()
 	}
@@ -147,6 +150,7 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 		return nil, s.kindNotFound()
 	}
 
+	// restored is a channel that is closed when the next restore is noticed, which ends this watch.
 	startsOver := wantsLatest && streamsList
 	restored, err := s.restore.admit(startsOver)
 	if err != nil {
@@ -161,8 +165,9 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 		return nil, err
 	}
 
-	wasInterrupted := !s.continuity.opened(timeout)
-	if wasInterrupted && !streamsList {
+	// A watch normally begins right after a list, or when the previous watch has reached its timeout.
+	beganOnTime := s.continuity.opened(timeout)
+	if !beganOnTime && !streamsList {
 		// The server may have been down for a restore from a backup.
 		s.SuspectRestore()
 	}

@@ -19,6 +19,14 @@ import (
 // might then clean up after objects that still exist. So NotFound is an ordinary failure, unless
 // the program expects the kind to disappear. It does so for a kind that it has declared optional,
 // and for one that a controller watches only because a reconcile has read it (TrackReads).
+//
+// NotFound therefore raises two questions. meansKindRemoved says whether it is expected, and so no
+// failure. If it is, mayEmptyStore says whether the handlers may also be sent the delete events.
+// The answers depend on three counts of event handlers:
+//
+//   - trackingHandlers are those of TrackReads.
+//   - otherHandlers are all the rest.
+//   - requiringHandlers are those among otherHandlers that do not treat the kind as optional.
 
 // meansKindRemoved reports whether err, from a list or watch, is taken to mean that the kind has
 // been removed from the server.

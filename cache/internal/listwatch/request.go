@@ -40,7 +40,8 @@ type requester struct {
 	namespaced bool
 	namespace  string // metav1.NamespaceAll, unless the scope is limited to one namespace
 
-	// These fields say how it is requested and decoded. format.go has the rules.
+	// These fields say how it is requested and decoded. format.go has the rules. A packed object
+	// is one that is stored as the server has encoded it, and decoded when it is read.
 	noRetries    bool         // client-go must not retry list requests
 	onlyMetadata bool         // request PartialObjectMetadata instead of whole objects
 	onlyJSON     bool         // the objects cannot be read from protobuf
@@ -48,6 +49,9 @@ type requester struct {
 
 	// newItem returns an empty object into which to decode one from the server.
 	newItem func() runtime.Object
+
+	// The remaining fields serve the step after decoding, which applies the cache's transform to
+	// each object (see prepare.go).
 
 	// changesLabels is set once the transform has changed a label. From then on, the server cannot
 	// evaluate the label selectors of reads.
@@ -150,8 +154,9 @@ func (r *requester) fetchList(ctx context.Context, namespace string, opts metav1
 func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Request {
 	outsideScope := r.namespace != metav1.NamespaceAll && namespace != r.namespace
 	if outsideScope {
-		// The result must be empty, but the caller still needs its resourceVersion. RBAC may forbid
-		// a request in that namespace, so ask in the scope's own for objects of the other one.
+		// The result must be empty, but the caller still needs a resourceVersion from the server. RBAC
+		// may forbid a request in that namespace. So send it to the scope's namespace, with a field
+		// selector for the other one. No object is in both.
 		matchesNothing := fields.OneTermEqualSelector(store.NamespaceField, namespace)
 		opts.FieldSelector = joinSelectors(opts.FieldSelector, matchesNothing.String())
 		namespace = r.namespace
@@ -173,7 +178,9 @@ func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Req
 func (r *requester) addScopeSelectors(opts *metav1.ListOptions) {
 	if !r.scope.Label.Empty() {
 		joined := joinSelectors(r.scope.Label.String(), opts.LabelSelector)
-		opts.LabelSelector = strings.Trim(joined, ",") // the server rejects an empty label term
+		// joinSelectors adds no stray comma, but keeps one that a selector came with. The server
+		// would reject that as an empty term.
+		opts.LabelSelector = strings.Trim(joined, ",")
 	}
 	opts.FieldSelector = joinSelectors(opts.FieldSelector, r.scope.Field.String())
 	if r.scope.Shard != nil {

@@ -19,11 +19,16 @@ import (
 //  3. The store applies the event with version 100. ObserveEvent removes the fact, and wakes the Get.
 //
 // If the event is late, the Get makes a live read. RecordLiveRead then puts the response in the
-// place of the fact, and RecentLiveReads offers it to other reads.
+// place of the fact, and RecentLiveReads offers it to other reads. The fact for such a response has
+// the claim Listed, even if it is about one object.
+//
+// Waiting reads keep pointers to their facts. To reach those reads, the ledger updates a fact in
+// place, atomically, in two cases: a fact without a version learns one from a later response, and a
+// fact that a live read has replaced gets a link to its replacement.
 
 const (
-	// maxListAge is how long the result of a live read may answer other reads.
-	maxListAge = time.Minute
+	// maxLiveReadAge is how long the result of a live read may answer other reads.
+	maxLiveReadAge = time.Minute
 
 	// maxUnorderedAge is how long the facts of a write are kept if the server's resourceVersions
 	// are not numbers, as with some aggregated API servers. Nobody can tell when the store has
@@ -141,7 +146,7 @@ func (l *Ledger) RecentLiveReads(s Selection) []*Fact {
 // new as the store.
 func (f *Fact) canAnswer(s Selection, storeVersion string) bool {
 	isNewEnough := storeVersion == NoVersion || AtLeast(f.Version(), storeVersion)
-	isRecentLiveRead := f.Claim == Listed && time.Since(f.recordedAt) <= maxListAge
+	isRecentLiveRead := f.Claim == Listed && time.Since(f.recordedAt) <= maxLiveReadAge
 	return isRecentLiveRead && isNewEnough && f.covers(s)
 }
 
@@ -196,13 +201,18 @@ func (l *Ledger) Prune() {
 
 // hasExpired reports whether f is older than maxUnorderedAge, and cannot be compared with the store.
 func (f *Fact) hasExpired(storeVersion string) bool {
-	if IsNumber(storeVersion) {
-		// A fact without a version will get one from a later response.
-		if version := f.Version(); version == NoVersion || IsNumber(version) {
-			return false
-		}
+	return !f.isComparableWith(storeVersion) && time.Since(f.writtenAt) > maxUnorderedAge
+}
+
+// isComparableWith reports whether the versions of f and the store can be ordered, now or later.
+func (f *Fact) isComparableWith(storeVersion string) bool {
+	if !IsNumber(storeVersion) {
+		return false
 	}
-	return time.Since(f.writtenAt) > maxUnorderedAge
+
+	// A fact without a version will get one from a later response.
+	version := f.Version()
+	return version == NoVersion || IsNumber(version)
 }
 
 // Reset is for an API server that was restored from a backup. The facts may then describe writes
@@ -260,12 +270,14 @@ func (l *Ledger) removeFactsLocked(matches func(*Fact) bool) {
 	}
 }
 
+// removeSetFactsLocked removes the matching facts about sets, and updates the count.
 func (l *Ledger) removeSetFactsLocked(matches func(*Fact) bool) {
 	before := len(l.setFacts)
 	l.setFacts = slices.DeleteFunc(l.setFacts, matches)
 	l.count.Add(int32(len(l.setFacts) - before))
 }
 
+// removeObjectFactsLocked removes the matching facts about one object, and updates the count.
 func (l *Ledger) removeObjectFactsLocked(key string, matches func(*Fact) bool) {
 	before := len(l.objectFacts[key])
 	remaining := slices.DeleteFunc(l.objectFacts[key], matches)

@@ -18,6 +18,11 @@ import (
 //
 //   - The result lacks an object that was created or updated.
 //   - The result has an object that has since been updated or deleted.
+//
+// Both checks use Fact.agrees, which compares one object. A snapshot agrees with a fact if it has
+// the object at the version that the fact names, or lacks an object that the fact says is absent.
+// For an object that is being deleted, it must show the deletion: the object is gone or
+// terminating.
 
 // Pending holds the facts that concerned a selection when a read or write began. Later facts are
 // not added, so a stream of writes cannot keep a read waiting.
@@ -57,14 +62,16 @@ func (p *Pending) addRelevant(facts []*Fact) {
 // IsEmpty reports whether there are no facts, so that the store is good enough.
 func (p Pending) IsEmpty() bool { return len(p.facts) == 0 }
 
-// TryRead attempts the read on a snapshot. If the snapshot is too old, it returns at least one of
-// the facts that the snapshot is behind. Otherwise it returns none, and has called the snapshot's
-// Read exactly once. The caller may then use the result of that call.
+// TryRead attempts the read on a snapshot, and returns the facts that block it:
+//
+//   - If there are none, the read has succeeded. TryRead has called [Snapshot.Read] exactly once,
+//     and the caller takes the result from the snapshot, which has kept it.
+//   - Otherwise the snapshot is too old. More facts than the returned ones may block the read.
 func (p Pending) TryRead(s Snapshot) (behind []*Fact) {
 	// The store may move on during this call. Since the version is taken first, every object that
 	// is read later is at least that new.
 	version := s.Version()
-	unconfirmed := p.unconfirmedAt(version)
+	unconfirmed := p.factsToCheck(version)
 
 	// Look for missing objects first, because that needs no read.
 	for _, f := range unconfirmed {
@@ -82,27 +89,28 @@ func (p Pending) TryRead(s Snapshot) (behind []*Fact) {
 	return slices.DeleteFunc(unconfirmed, func(f *Fact) bool { return f.allowsResult(result, version) })
 }
 
-// unconfirmedAt returns the facts that a snapshot of the given version has not reached. If a read
+// factsToCheck returns the facts that a snapshot of the given version has not reached. If a read
 // from the API server has replaced a fact in the meantime, its result takes that fact's place.
-func (p Pending) unconfirmedAt(version string) []*Fact {
+func (p Pending) factsToCheck(version string) []*Fact {
 	var unconfirmed []*Fact
 	for _, original := range p.facts {
-		current := original.unconfirmedAt(version)
-		if current != nil && !isRepeat(current, unconfirmed) {
+		current := original.unconfirmedAt(version) // original, its replacement, or nil if confirmed
+		if current != nil && !isCollected(current, unconfirmed) {
 			unconfirmed = append(unconfirmed, current)
 		}
 	}
 	return unconfirmed
 }
 
-// isRepeat reports whether f has been collected already. That happens when one read from the API
-// server has replaced several facts.
-func isRepeat(f *Fact, collected []*Fact) bool {
+// isCollected reports whether f is in collected. A fact comes up more than once if it is the result
+// of a read from the API server that has replaced several facts.
+//
+// There can be thousands of facts, so it avoids a search where it can. Ledger.Pending adds the
+// facts about one object in a row. A repeated fact about a single object is therefore the last one.
+func isCollected(f *Fact, collected []*Fact) bool {
 	if len(collected) > 0 && collected[len(collected)-1] == f {
 		return true
 	}
-
-	// The facts about one object are adjacent, so only a fact about a set needs a search.
 	return !f.IsSingle() && slices.Contains(collected, f)
 }
 
