@@ -26,7 +26,8 @@ import (
 // So an apply is in effect if the object has the body's values, and the field set lists the body's
 // fields and no others. comparison.sameFields checks both. This file prepares its input, and deals
 // with the fields that nobody owns, such as the name above. As in that method, want is a part of
-// the body, and have is the same part of the object.
+// the body, and have is the same part of the object. The type owners holds the field sets for that
+// part: ours is the set of the applying manager, and others are those of all other entries.
 
 // metadataElement is the key of an object's metadata in a field set.
 const metadataElement = "f:metadata"
@@ -46,7 +47,7 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
 	if !ok {
 		return false
 	}
-	fieldSets, ok := ownersOf(w, want, obj)
+	objectOwners, ok := ownersOf(w, want, obj)
 	if !ok {
 		return false
 	}
@@ -59,17 +60,26 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
 		allocator:        value.NewFreelistAllocator(),
 		defaultsFieldRef: mayDefaultFieldRef(w, obj),
 	}
-	metadataSets := fieldSets.at([]byte(metadataElement))
-	if !c.sameMetadata(metadataSets, want, have) {
+	metadataOwners := objectOwners.at([]byte(metadataElement))
+	if !c.sameMetadata(metadataOwners, want, have) {
 		return false
 	}
 
-	// The metadata is done, so remove it from the field set. An element without fields stays, and
-	// fails the next comparison, because the apply would remove it from managedFields.
-	if metadataSets.count() > 0 {
-		fieldSets.ours = slices.DeleteFunc(fieldSets.ours, isMetadataElement)
+	// Remove what needs no further comparison, and compare the rest.
+	objectOwners.dropMetadata(metadataOwners)
+	delete(want, "metadata")
+	c.dropEqual(want, have, "apiVersion", "kind") // no field set lists these
+	return c.sameFields(objectOwners, want, have)
+}
+
+// dropMetadata removes f:metadata from our field set, once its fields have been compared.
+func (o *owners) dropMetadata(metadataOwners owners) {
+	if metadataOwners.count() == 0 {
+		// If there is an empty f:metadata, the apply would remove it, and so change managedFields.
+		// Keep it, so that the field set does not match the body.
+		return
 	}
-	return c.sameContent(fieldSets, want, have)
+	o.ours = slices.DeleteFunc(o.ours, isMetadataElement)
 }
 
 func isMetadataElement(element rawjson.Member) bool { return string(element.Name) == metadataElement }
@@ -86,7 +96,7 @@ func decodeBody(w *Write) (body object, ok bool) {
 
 // ownersOf splits the managedFields of obj into the field set of the apply w and all the others. ok
 // is false if w has no field set yet, or if any entry is unreadable.
-func ownersOf(w *Write, body object, obj metav1.Object) (fieldSets owners, ok bool) {
+func ownersOf(w *Write, body object, obj metav1.Object) (objectOwners owners, ok bool) {
 	for _, entry := range obj.GetManagedFields() {
 		if entry.FieldsV1 == nil {
 			return owners{}, false
@@ -98,12 +108,12 @@ func ownersOf(w *Write, body object, obj metav1.Object) (fieldSets owners, ok bo
 
 		// A field set is valid only for the API version in which it was applied.
 		if isEntryOf(w, entry) && body["apiVersion"] == entry.APIVersion {
-			fieldSets.ours = fields
+			objectOwners.ours = fields
 		} else {
-			fieldSets.others = append(fieldSets.others, fields)
+			objectOwners.others = append(objectOwners.others, fields)
 		}
 	}
-	return fieldSets, fieldSets.ours != nil
+	return objectOwners, objectOwners.ours != nil
 }
 
 // isEntryOf reports whether entry is the managedFields entry that the apply w would replace.
@@ -114,7 +124,7 @@ func isEntryOf(w *Write, entry metav1.ManagedFieldsEntry) bool {
 }
 
 // sameMetadata reports whether the metadata of the body want is in effect in the object have.
-func (c comparison) sameMetadata(metadataSets owners, want object, have value.Value) bool {
+func (c comparison) sameMetadata(metadataOwners owners, want object, have value.Value) bool {
 	wantMetadata, ok := want["metadata"].(object)
 	if !ok {
 		return false
@@ -128,25 +138,23 @@ func (c comparison) sameMetadata(metadataSets owners, want object, have value.Va
 	// differs is not dropped, and makes sameFields fail.
 	wantMetadata = maps.Clone(wantMetadata)
 	c.dropEqual(wantMetadata, haveMetadata, "name", "namespace", "uid", "resourceVersion")
-	return c.sameFields(metadataSets, wantMetadata, haveMetadata)
-}
-
-// sameContent is like sameMetadata for the rest of the body. It deletes keys from want.
-func (c comparison) sameContent(fieldSets owners, want object, have value.Value) bool {
-	delete(want, "metadata")
-	c.dropEqual(want, have, "apiVersion", "kind") // no field set lists these either
-	return c.sameFields(fieldSets, want, have)
+	return c.sameFields(metadataOwners, wantMetadata, haveMetadata)
 }
 
 // mayDefaultFieldRef reports whether the comparison may fill in the default apiVersion of a
-// fieldRef, as in a container's environment variable. A fieldRef is owned and compared as a whole,
-// so a body that omits its apiVersion would otherwise never match.
+// fieldRef, as in a container's environment variable:
 //
-// The server, too, sees a change in such a body until it has applied the defaults. That has two
-// side effects, and the apply is a no-op only if neither matters:
+//	body:    {"fieldRef": {"fieldPath": "metadata.name"}}
+//	object:  {"fieldRef": {"fieldPath": "metadata.name", "apiVersion": "v1"}}
 //
-//   - Other managers lose the fieldRef. So a single manager must own all fieldRefs.
-//   - The entry of w gets a new time, by which managedFields is sorted. So it must be last already.
+// A fieldRef is owned and compared as a whole, so without the default these two never match.
+//
+// The server compares them before it fills in the default, and so takes the apply for a change. The
+// value ends up the same, but managedFields can change in two ways, which must both be ruled out:
+//
+//   - Other managers lose the fieldRef. That cannot happen if only one manager owns fieldRefs.
+//   - The entry of w gets a new time, which moves it behind the other applies. That cannot happen
+//     if it is the last one already.
 func mayDefaultFieldRef(w *Write, obj metav1.Object) bool {
 	entries := obj.GetManagedFields()
 	return countFieldRefOwners(entries) == 1 && hasPodSpecs(w.Kind.Group) && isLastApply(w, entries)
