@@ -34,7 +34,7 @@ type statusCall struct {
 	before snapshot
 
 	// The work reaches these two through its context.
-	calls       *finalizerCalls // what Finalizer and SaveStatus have recorded
+	recorded    *finalizerCalls // what Finalizer and SaveStatus have recorded
 	readyReason *readyReason    // what SetReadyReason has set
 }
 
@@ -49,7 +49,13 @@ type snapshot struct {
 	generation int64
 }
 
-// A workResult says how the work has ended: it has succeeded, is waiting, or has failed.
+// A workResult says how the work has ended: it has succeeded, is waiting, or has failed. The work
+// reports a wait as an error, but the controller must not get that, so there are two errors:
+//
+//	the work       returnedErr  failure
+//	has succeeded  nil          nil
+//	is waiting     Waiting      nil
+//	has failed     the error    the error
 type workResult struct {
 	result      reconcile.Result
 	returnedErr error         // the error of the work, which may be only Waiting
@@ -92,7 +98,7 @@ func newStatusCall(c client.Client, obj client.Object) (statusCall, error) {
 		obj:         obj,
 		fields:      fields,
 		before:      before,
-		calls:       newFinalizerCalls(obj, before.conditions),
+		recorded:    newFinalizerCalls(obj, before.conditions),
 		readyReason: &readyReason{},
 	}, nil
 }
@@ -101,7 +107,7 @@ func newStatusCall(c client.Client, obj client.Object) (statusCall, error) {
 func (s *statusCall) runWork(ctx context.Context, work workFunc) workResult {
 	workCtx := applied.Ensure(ctx) // lets several calls of Children.Apply check each other
 	workCtx = s.readyReason.into(workCtx)
-	workCtx = context.WithValue(workCtx, finalizerCallsKey{}, s.calls)
+	workCtx = context.WithValue(workCtx, finalizerCallsKey{}, s.recorded)
 
 	// A panic is detected without recover, so that it keeps its value and its stack.
 	hasPanicked := true
@@ -118,6 +124,7 @@ func (s *statusCall) runWork(ctx context.Context, work workFunc) workResult {
 	hasPanicked = false
 
 	// If the work has written obj, the response may have replaced the struct with the conditions.
+	// The type was checked before, so this fails only if a pointer on the way to them is nil now.
 	if fields, err := statusFieldsOf(s.obj); err == nil {
 		s.fields = fields
 	}
@@ -127,6 +134,9 @@ func (s *statusCall) runWork(ctx context.Context, work workFunc) workResult {
 
 // setConditions sets Ready, Reconciling and Stalled in memory, except after a conflict. It then
 // corrects what the server would reject in any changed condition, such as an overlong message.
+//
+// A deleted object whose work has succeeded is also listed as waiting on the debug page. That
+// happens here, because the entry needs the final message, which names the finalizers.
 func (s *statusCall) setConditions(ctx context.Context, done workResult) {
 	if !done.state.IsConflict() {
 		state := s.stateToReport(done)
@@ -146,7 +156,7 @@ func (s *statusCall) stateToReport(done workResult) outcome.State {
 
 	// Name the finalizers that hold a deletion up. After a failure, the message has a better cause.
 	if s.isDeleting() && !done.hasFailed() {
-		state.Message = s.calls.explainDeletion(state.Message, s.obj.GetFinalizers())
+		state.Message = s.recorded.explainDeletion(state.Message, s.obj.GetFinalizers())
 	}
 	return s.readyReason.addTo(state)
 }

@@ -23,9 +23,11 @@ import (
 // of that name. Usually it also carries the resourceVersion as an optimistic lock, which comes from
 // one of two places:
 //
-//   - bodyFor puts it into the body if the apply would be wrong without it, as in an adoption.
-//   - lockFor adds it to other applies, as a guard against a rare race. This lock is kept apart
-//     from the body, so that the client still recognizes a repeated apply, and can skip it.
+//   - A required lock comes from bodyFor. The apply would be wrong without it, as when two owners
+//     try to adopt one object. It is part of the body, and is never given up.
+//   - A precautionary lock comes from lockFor, and guards other applies against a rare race. It is
+//     kept apart from the body, so that the client still recognizes a repeated apply, and can skip
+//     it. It may be given up after repeated conflicts.
 
 // updateOrRepair updates the child. If the server rejects that, it tries to repair or replace it.
 func (a *applier) updateOrRepair(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
@@ -39,7 +41,8 @@ func (a *applier) updateOrRepair(ctx context.Context, current client.Object, sta
 
 	// A retained child must not refer to the owner, but an apply cannot remove an owner reference
 	// that another field manager has written. The merge patch of mark can.
-	if a.rules.Retain && a.caseOf(a.object).OnRetain() == ownership.Mark {
+	isStillUnprotected := a.rules.Retain && a.caseOf(a.object).OnRetain() == ownership.Mark
+	if isStillUnprotected {
 		return refusedIfRejected(a.mark(ctx, a.object))
 	}
 	return nil
@@ -58,7 +61,7 @@ func (a *applier) update(ctx context.Context, current client.Object, state owner
 	}
 
 	sent, err := a.writer.apply(ctx, a.object, body, a.lockFor(current), mode)
-	a.conflicted = apierrors.IsConflict(err)
+	a.lastUpdateConflicted = apierrors.IsConflict(err)
 	if err != nil {
 		return err
 	}
@@ -87,17 +90,15 @@ func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructu
 func (a *applier) lockFor(current client.Object) string {
 	// A retained child gets no such reference. It needs the lock only if changes are recorded for
 	// OnChange: after a stale read, somebody else's write would be reported as ours.
-	isFromCache := a.liveTries == 0
-	mayMisreportChange := a.writer.changes != nil && isFromCache
+	mayMisreportChange := a.writer.changes != nil && a.isAttemptFromCache()
 	if a.rules.Retain && !mayMisreportChange {
 		return noLock
 	}
 
 	// With the lock, a child whose status changes all the time might never be updated. So the last
 	// attempt takes the risk, unless data could be lost.
-	isLastAttempt := a.liveTries == maxTries
 	hasData := kinds.HoldsData(a.Kind) || a.Kind == kinds.Secret
-	if isLastAttempt && !hasData {
+	if a.isLastAttempt() && !hasData {
 		return noLock
 	}
 	return current.GetResourceVersion()
@@ -107,8 +108,8 @@ func (a *applier) lockFor(current client.Object) string {
 // has an object. That happens when an apply removes the last field of an object in the free-form
 // JSON of a custom resource.
 func (a *applier) restoreEmptied(ctx context.Context) error {
-	current := a.object // it has the response to the first apply
-	content, err := jsontree.Of(current)
+	// The first apply has filled the caller's object with what is stored now.
+	content, err := jsontree.Of(a.object)
 	if err != nil {
 		return err
 	}
@@ -116,11 +117,11 @@ func (a *applier) restoreEmptied(ctx context.Context) error {
 		return nil
 	}
 
-	body, err := a.bodyFor(current, a.caseOf(current))
+	body, err := a.bodyFor(a.object, a.caseOf(a.object))
 	if err != nil {
 		return err
 	}
-	return a.applyInPlace(ctx, current, body)
+	return a.applyInPlace(ctx, a.object, body)
 }
 
 // applyInPlace applies body over current, and fills current with the response.
@@ -133,9 +134,9 @@ func (a *applier) applyInPlace(ctx context.Context, current client.Object, body 
 	return err
 }
 
-// markOnce turns current into a child with the rule Once. The content of such a child is never
-// updated, so it gets only its labels and its owner reference.
-func (c *child) markOnce(ctx context.Context, current client.Object) error {
+// markWithoutApply turns current into a child with the rule Once. The content of such a child is
+// never updated, so it gets only its labels and its owner reference. A Job also loses its TTL.
+func (c *child) markWithoutApply(ctx context.Context, current client.Object) error {
 	if c.Kind == kinds.Job {
 		// An earlier release of the operator may have set a TTL. Remove it, or the finished Job
 		// would be deleted, and the next apply would run it again.

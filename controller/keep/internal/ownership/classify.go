@@ -23,7 +23,11 @@ import (
 // The marks are trusted in that order. If the object has a controller, that decides. Otherwise
 // OwnerLabel says whose child the object is, and SetLabel says what has become of it.
 
-// Class describes how a stored object relates to the owner.
+// Class describes how a stored object relates to the owner. The mark that decides narrows it down:
+//
+//	a controller reference  Owned, Garbage, InvalidRef or Foreign
+//	else an OwnerLabel      Owned, Released, Retained, Orphaned or ForeignLabel
+//	neither                 Orphaned or Unowned
 type Class int
 
 const (
@@ -166,7 +170,8 @@ func (m storedMarks) classByLabels() Class {
 	}
 }
 
-// isFormerChild reports whether the object was written as this child, but not by this set.
+// isFormerChild reports whether the object was written as this child, but not by this set. The
+// evidence is a matching OwnerLabel or, without that label, a sole reference to the owner.
 func (m storedMarks) isFormerChild() bool {
 	if m.isInSet() {
 		return false
@@ -186,10 +191,13 @@ func (m storedMarks) areCompleteFor(class Class) bool {
 		return false
 	}
 
-	// The marks that have decided the class are right, so only the others need a check.
+	// If the controller reference has decided the class, both labels remain to be checked.
 	if m.isControlledByOwner() {
 		return m.isInSet() && m.ownerLabelMatches()
 	}
+
+	// Otherwise the labels have decided, so they are right. The child is retained or Elsewhere, and
+	// must have no reference to the owner.
 	return !m.refersToOwner()
 }
 
@@ -212,8 +220,9 @@ func (m storedMarks) isNewToSet() bool {
 	case m.child.Owner.Set, RetainedSet:
 		return false
 	default:
-		// On a current child, the label comes from another set, or was passed on from the owner.
-		// Otherwise this set may have applied the object for an earlier owner, whose UID differed.
+		// The label is a hash of another set's name or another owner's UID. If this owner controls
+		// the object, the label comes from another set, or was passed on from the owner's labels.
+		// If not, this set may have applied the object for an earlier owner, so it is not new.
 		return m.isControlledByOwner()
 	}
 }

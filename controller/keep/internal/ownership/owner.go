@@ -24,8 +24,8 @@ import (
 // These names are stored in clusters, as are the hashes in the labels, so neither may change.
 const (
 	// SetLabel is used to list a set: the children of one owner and FieldOwner. It does not prove
-	// ownership, because other controllers copy labels. Its name is "wherry.dev/children", and is
-	// declared in a package that operatortest can import too.
+	// ownership, because other controllers copy labels. Its name is "wherry.dev/children". Package
+	// testcontract declares the names that the library writes and operatortest looks for.
 	SetLabel = testcontract.ChildrenLabel
 
 	// OwnerLabel identifies the owner of a child that has no controller reference.
@@ -35,9 +35,10 @@ const (
 	// prunes them.
 	RetainedSet = "retained"
 
-	// RepairManager is the field manager that resets fields which make an apply invalid. The set
-	// takes its fields over right afterwards, so an entry in managedFields means that a repair was
-	// interrupted.
+	// RepairManager is the field manager of a repair. The server can reject an apply because of
+	// stored fields that do not fit the new content. A repair resets those fields with a patch. The
+	// set takes them over right afterwards, so an entry of this manager in managedFields means that
+	// a repair was interrupted.
 	RepairManager = "wherry-repair"
 )
 
@@ -58,7 +59,8 @@ const (
 	Orphaning                // the garbage collector is orphaning its children
 )
 
-// ID names an object in any version of its kind.
+// ID names an object, whether owner or child, by its group, kind, namespace and name. It holds in
+// any version of the kind. It is an alias so that IDs can be passed to package applied as they are.
 type ID = applied.Child
 
 // Owner is the owner of one set of children.
@@ -124,7 +126,8 @@ func (o *Owner) isNamedBy(ref metav1.OwnerReference) bool {
 	return ref.Name == o.Key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == o.Kind
 }
 
-// A Child identifies an existing or desired child of an owner.
+// A Child identifies an existing or desired child of an owner. It adds to the ID what follows from
+// having that owner. Create one with [Owner.Child].
 type Child struct {
 	ID
 	Owner *Owner
