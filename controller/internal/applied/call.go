@@ -29,7 +29,7 @@ type Call struct {
 
 	Kinds  []schema.GroupKind // the kinds in which the call prunes
 	Wants  []Want             // the children that were passed to Apply
-	Wanted map[Child]bool     // an index of Wants
+	Wanted map[Child]bool     // the same children, for lookups by kind and name
 
 	// The remaining fields serve to tell whether two calls write to the same cluster. If they do
 	// not, children with equal names are different objects.
@@ -53,7 +53,7 @@ type Call struct {
 
 // An Owner identifies the owner of a set of children at one generation of its spec.
 type Owner struct {
-	Child      // the owner's own kind and name, in the form that identifies children too
+	Child      // the owner's own kind and name; the type Child can name any object
 	UID        types.UID
 	Generation int64
 }
@@ -86,8 +86,11 @@ type Want struct {
 // isHolder reports whether the child is a Namespace or a CRD.
 func (w Want) isHolder() bool { return w.Content != Content{} }
 
-// hasSetOf reports whether c and other apply the same set.
-func (c *Call) hasSetOf(other *Call) bool {
+// isUnprotectedHolder reports whether the child is a holder that would be deleted with the owner.
+func (w Want) isUnprotectedHolder() bool { return w.RetainIfHolding != nil && !w.Retained }
+
+// hasSameSetAs reports whether c and other apply the same set.
+func (c *Call) hasSameSetAs(other *Call) bool {
 	return c.hasOwnerOf(other) && c.FieldOwner == other.FieldOwner
 }
 

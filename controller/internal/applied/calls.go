@@ -69,7 +69,7 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	defer c.mu.Unlock()
 
 	for _, earlier := range c.records {
-		if !earlier.hasSetOf(call) {
+		if !earlier.hasSameSetAs(call) {
 			continue
 		}
 		if child, harmful := c.checkDisputes(earlier, call); harmful {
@@ -84,29 +84,39 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 // checkDisputes returns the first child over which two calls for one set would lose data or loop.
 // It records each loop that it finds in c.Loops. The caller must hold c.mu.
 func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, harmful bool) {
-	dropped := earlier.prunedBy(later)
-	added := later.prunedBy(earlier.Call)
+	dropped := earlier.prunedBy(later)    // wanted only by the earlier call
+	added := later.prunedBy(earlier.Call) // wanted only by the later call
 
-	// The later call is about to delete the dropped children.
 	for _, want := range dropped {
 		// If each call prunes children of the other, and one was only just created, this is no
 		// replacement. It is a loop, which need not be seen to repeat.
 		if len(added) > 0 && slices.Contains(earlier.Created, want.Child) {
-			c.Loops.confirmForAnySpec(later, want.Child)
+			c.Loops.recordCertainLoop(later, want.Child)
 			return want.Child, true
 		}
 
-		losesData := want.IsUnique || want.HasData
-		if losesData || c.Loops.renewIfKnown(later, want.Child) {
+		// The later call is about to delete the child, with its generated values or stored data.
+		if want.IsUnique || want.HasData {
+			return want.Child, true
+		}
+
+		// Earlier reconciles may have shown a loop. Its entry expires unless each rejection renews it.
+		isKnownLoop := c.Loops.renewIfKnown(later, want.Child)
+		if isKnownLoop {
 			return want.Child, true
 		}
 	}
 
-	// The earlier call will delete the added children in the next reconcile. It cannot reach their
-	// stored data if it writes to another cluster.
 	for _, want := range added {
+		// The earlier call will delete the child in the next reconcile. It cannot reach the stored
+		// data if it writes to another cluster.
 		losesData := want.IsUnique || (want.HasData && earlier.hasClusterOf(later))
-		if losesData || c.Loops.renewIfKnown(later, want.Child) {
+		if losesData {
+			return want.Child, true
+		}
+
+		isKnownLoop := c.Loops.renewIfKnown(later, want.Child)
+		if isKnownLoop {
 			return want.Child, true
 		}
 	}
@@ -136,7 +146,7 @@ func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 func (c *Calls) countUndone(call *Call, deleted []Child) {
 	undone := map[Child]bool{}
 	for _, other := range c.records {
-		if other.Call == call || !other.hasSetOf(call) {
+		if other.Call == call || !other.hasSameSetAs(call) {
 			continue
 		}
 
@@ -148,13 +158,18 @@ func (c *Calls) countUndone(call *Call, deleted []Child) {
 			}
 		}
 
-		// Do not count the same deletion again when a third call ends.
-		other.Deleted = slices.DeleteFunc(other.Deleted, func(child Child) bool { return undone[child] })
+		other.forgetDeletions(undone)
 	}
 
 	for child := range undone {
 		c.Loops.count(call, child)
 	}
+}
+
+// forgetDeletions removes the counted children from r.Deleted, so that the same deletion is not
+// counted again when a third call ends. The caller must hold Calls.mu.
+func (r *record) forgetDeletions(counted map[Child]bool) {
+	r.Deleted = slices.DeleteFunc(r.Deleted, func(child Child) bool { return counted[child] })
 }
 
 // holdersToRetain returns the holders of call that contain a retained child of a sibling in the

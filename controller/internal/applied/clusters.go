@@ -64,10 +64,10 @@ func (c *Call) errorIfSameCluster(ctx context.Context, later *Call, holder Want,
 	return conflict
 }
 
-// sharesChild reports whether ourChild and theirChild, which have the same name, are known to be
+// isSameObject reports whether ourChild and theirChild, which have the same name, are known to be
 // the same object. Equal names in two clusters are common, so the servers are asked only if it
 // matters for data: when just one of the calls has the rule Retain, which the other would undo.
-func (c *Call) sharesChild(ctx context.Context, later *Call, ourChild, theirChild Want) bool {
+func (c *Call) isSameObject(ctx context.Context, later *Call, ourChild, theirChild Want) bool {
 	if c.hasClusterOf(later) {
 		return true
 	}

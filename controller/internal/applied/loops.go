@@ -62,9 +62,9 @@ func (l *Loops) count(call *Call, child Child) {
 	l.set(key, l.get(key)+1, loopPause)
 }
 
-// confirmForAnySpec marks child as being in a loop, which a change of the owner's spec does not
+// recordCertainLoop marks child as being in a loop, which a change of the owner's spec does not
 // end.
-func (l *Loops) confirmForAnySpec(call *Call, child Child) {
+func (l *Loops) recordCertainLoop(call *Call, child Child) {
 	l.set(keyForAnySpec(call, child), loopCount, loopMemory)
 }
 

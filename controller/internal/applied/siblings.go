@@ -39,11 +39,15 @@ func (s siblings) check(ctx context.Context, laterChild Want) error {
 		if err := s.checkShared(ctx, earlierChild, laterChild); err != nil {
 			return err
 		}
+
+		// The earlier call has the holder, and the later call retains a child inside it.
 		if s.earlier.wouldDeleteAlong(earlierChild, laterChild) {
 			lossErr := fmt.Errorf("the child would be deleted with %s: %s",
 				earlierChild, s.earlier.howToProtect(earlierChild, laterChild))
 			return s.earlier.errorIfSameCluster(ctx, s.later, earlierChild, lossErr)
 		}
+
+		// The reverse: the later call has the holder of a child that the earlier call retains.
 		if s.later.wouldDeleteAlong(laterChild, earlierChild) {
 			lossErr := fmt.Errorf("%s would be deleted with this child: %s",
 				earlierChild, s.later.howToProtect(laterChild, earlierChild))
@@ -55,26 +59,28 @@ func (s siblings) check(ctx context.Context, laterChild Want) error {
 
 // checkShared returns an error if the two children are one object, which the sets cannot share.
 func (s siblings) checkShared(ctx context.Context, earlierChild, laterChild Want) error {
-	if earlierChild.Child != laterChild.Child || canShare(earlierChild, laterChild) {
+	if earlierChild.Child != laterChild.Child || areCompatible(earlierChild, laterChild) {
 		return nil
 	}
 
-	isOneObject := s.earlier.sharesChild(ctx, s.later, earlierChild, laterChild) // may send requests
+	isOneObject := s.earlier.isSameObject(ctx, s.later, earlierChild, laterChild) // may send requests
 	if !isOneObject {
 		return nil
 	}
 	return fmt.Errorf("%w %q: pass it to only one of the sets", ErrShared, s.earlier.FieldOwner)
 }
 
-// canShare reports whether two sets can apply one child without overwriting each other forever.
-func canShare(a, b Want) bool {
+// areCompatible reports whether two sets can apply a and b to one object without overwriting each
+// other forever.
+func areCompatible(a, b Want) bool {
 	// Only on a retained child do all sets write the same labels.
 	if !a.Retained || !b.Retained {
 		return false
 	}
 
 	// Values that are written only at the creation may differ, such as two generated passwords.
-	if a.IsUnique || b.IsUnique {
+	hasCreationOnlyValues := a.IsUnique || b.IsUnique
+	if hasCreationOnlyValues {
 		return true
 	}
 	return !differ(a.Fields, b.Fields)
@@ -130,8 +136,7 @@ func (c *Call) holdersOf(sibling *Call) []Want {
 
 	var holders []Want
 	for _, want := range c.Wants {
-		isDeletedWithOwner := want.RetainIfHolding != nil && !want.Retained
-		if isDeletedWithOwner && hasRetainedChild[want.Content] {
+		if want.isUnprotectedHolder() && hasRetainedChild[want.Content] {
 			holders = append(holders, want)
 		}
 	}

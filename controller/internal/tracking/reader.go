@@ -26,8 +26,14 @@ import (
 //  3. If a change could still come without an event, it arranges another reconcile.
 //
 // A read is "live" if the API server answers it instead of the cache. Its events come from the
-// cache all the same, so its result can be ahead of them. A kind is "missing" while it cannot be
-// watched, usually because its CRD is not installed. noteMissing queues the key when that ends.
+// cache all the same, so its result can be ahead of them.
+//
+// A kind can be without events in three ways:
+//
+//   - It is "missing" while it cannot be watched, usually because its CRD is not installed.
+//     noteMissing queues the key when that ends.
+//   - It is "removed" if its CRD was deleted under a running watch, until that watch resumes.
+//   - Its watch is "stopped" if the cache has dropped the kind. Such a watch never resumes.
 
 // recheckAfter is how long a key waits for the event of an object that a live read has already
 // returned, before it is reconciled without that event.
@@ -78,7 +84,14 @@ func (s *readSet[request]) track(ctx context.Context, read extension.Read, do fu
 		return explainFailedWatch(read, err)
 	}
 
-	wasWatching := w.confirmWatching()
+	// w delivers no events from the removal of the kind's CRD until a while after its return.
+	wasWatching := !w.feed.IsRemoved()
+	if wasWatching {
+		// Tell the periodic check for removed kinds. It would otherwise miss a CRD that returns and
+		// is removed again between two of its turns.
+		w.wasRemoved.Store(false)
+	}
+
 	err = w.perform(read, do)
 
 	switch {
@@ -112,15 +125,15 @@ func (s *readSet[request]) subscribe(ctx context.Context, read extension.Read) (
 	}
 
 	// Wait for the initial list before adding the note, or its events would queue the key.
-	err = w.subscription.Await(ctx, read.Key.Namespace)
-	s.noteRead(w, read)
+	awaitErr := w.subscription.Await(ctx, read.Key.Namespace)
+	s.noteRead(w, read) // also after an error, so that a later event queues the key
 
 	// When the cache stops watching a kind, all keys with notes for it are queued once. The new
 	// note may have come too late for that.
 	if w.feed.IsStopped() {
 		s.noteMissing(read)
 	}
-	return w, err
+	return w, awaitErr
 }
 
 // explainFailedWatch returns the error for a read whose kind cannot be watched because of err.
@@ -138,22 +151,10 @@ func explainFailedWatch(read extension.Read, err error) error {
 	}
 }
 
-// confirmWatching reports whether w delivers events. It does not from the removal of the kind's CRD
-// until a while after its return.
+// perform calls do. It calls it again if a NotFound may mean that the whole kind is gone, and not
+// just the object.
 //
-// It also passes a positive answer on to the periodic check for removed kinds. That check would
-// otherwise miss a CRD that returns and is removed again between two of its turns.
-func (w *watch[request]) confirmWatching() bool {
-	if w.feed.IsRemoved() {
-		return false
-	}
-	w.wasRemoved.Store(false)
-	return true
-}
-
-// perform calls do, and repeats it if the removal of the kind has passed for a missing object.
-//
-// The API server answers NotFound in both cases. The client learns of the removal from that
+// The API server gives the same answer in both cases. The client learns of the removal from that
 // response, so its second attempt fails with "no matches for kind".
 func (w *watch[request]) perform(read extension.Read, do func() error) error {
 	err := do()

@@ -14,6 +14,12 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
+// This file records the reads of one key. It builds on three types:
+//
+//   - A run is the state of tracking from the start of the controller until it stops.
+//   - A feed stands for the cache's informers of one kind.
+//   - A watch is the run's subscription to one feed.
+
 // A readSet records what the latest reconcile of a key has read.
 //
 // It holds a "note" for each Get and List. The watch of the kind has the same note in its index,
@@ -28,9 +34,9 @@ type readSet[request comparable] struct {
 
 	// The remaining fields are guarded by run.mu.
 
-	notes         []*note[*readSet[request]]
-	ownObjectFeed extension.Feed  // the informers that hold the own object; nil if unknown
-	reconcile     *reconcileState // nil once the reconcile has returned
+	notes         []*note[*readSet[request]] // each points back to this set as its reader
+	ownObjectFeed extension.Feed             // the informers that hold the own object; nil if unknown
+	reconcile     *reconcileState            // nil once the reconcile has returned
 }
 
 // reconcileState is the part of a readSet that is freed when the reconcile returns, because a
@@ -131,16 +137,16 @@ func (s *readSet[request]) ownObjectIsGone() bool {
 }
 
 // A watcher tells package keep, during one reconcile, whether the controller will notice the
-// changes of a child. It implements reads.Watcher.
+// changes of a child. Unlike a watch, it receives no events. It implements reads.Watcher.
 type watcher[request comparable] struct {
-	readSet    *readSet[request]
-	controller context.Context // carries the controller's Watcher, which knows the other sources
+	readSet       *readSet[request]
+	controllerCtx context.Context // carries the controller's Watcher, which knows the other sources
 }
 
 // Watches reports whether every change to a child of this kind queues the key, either through
 // tracking or through another source of the controller.
 func (w watcher[request]) Watches(kind schema.GroupKind) bool {
-	return w.readSet.tracksUnfiltered(kind) || reads.IsWatched(w.controller, kind)
+	return w.readSet.tracksUnfiltered(kind) || reads.IsWatched(w.controllerCtx, kind)
 }
 
 // tracksUnfiltered reports whether the running reconcile has read the kind, and every change to
