@@ -5,6 +5,7 @@ package guides
 
 import (
 	"context"
+	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,5 +27,9 @@ func DeleteOldPolicy(ctx context.Context, c client.Client, owner client.Object) 
 	}
 
 	unchanged := client.Preconditions{UID: &old.UID, ResourceVersion: &old.ResourceVersion}
-	return c.Delete(ctx, &old, unchanged) // even NotFound can be a webhook's denial
+	err := c.Delete(ctx, &old, unchanged)
+	if err != nil && strings.Contains(err.Error(), "denied the request") {
+		return err // a webhook's denial can have the status NotFound too
+	}
+	return client.IgnoreNotFound(err)
 }
