@@ -94,6 +94,11 @@ func (e *Event) Change() *priorityqueue.Change {
 // sighting examines the values that have changed. Change must have returned a change.
 func (e *Event) sighting() *sighting {
 	e.valuesOnce.Do(func() {
+		if e.event == priorityqueue.Generic {
+			// A channel's stub may lack GetOwnerReferences. It then counts as having no owner.
+			defer func() { _ = recover() }()
+		}
+
 		e.seen.owned = len(e.after.(client.Object).GetOwnerReferences()) > 0
 		for _, d := range *e.differences {
 			e.seen.values = append(e.seen.values, d.value())
