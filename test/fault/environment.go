@@ -21,7 +21,7 @@ func needsStart(env *envtest.Environment) bool {
 
 	// Stop keeps Config and the server's CA, but removes its URL.
 	server := env.ControlPlane.APIServer
-	return server != nil && len(server.CA) > 0 && server.URL == nil
+	return server != nil && len(server.CA) > 0 && server.URL == nil //nolint:staticcheck // Start still sets URL, and Stop clears it
 }
 
 // startOwnServer starts env until the test ends. It never uses an existing cluster: Start would
