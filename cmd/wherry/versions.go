@@ -97,7 +97,7 @@ leaves storedVersions unchanged.
 A retired version that remains in managed fields makes server-side apply fail. One that
 remains in an owner reference prevents the child from being deleted along with its
 owner. Any object can have such a reference, so the command lists every resource in the
-cluster. In API groups with several versions, it also reads the CRDs. It prints a warning
+cluster. For a kind with several versions, it also reads the CRD. It prints a warning
 for each resource that it cannot check. If a permission is missing, run the command again
 as a cluster administrator. If it runs out of time, raise --timeout.
 

@@ -6,13 +6,10 @@ package storage
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
@@ -113,91 +110,4 @@ func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (cha
 		}
 	}
 	return changes{ResourceVersion: obj.ResourceVersion, OwnerReferences: owners}, moved
-}
-
-// discover returns each resource that can be listed and patched, in the version to patch it in. It
-// also returns an error message for each group version or resource that it has to leave out.
-//
-// It avoids client-go's discovery client, which would link the types of all API groups into the
-// binary.
-func discover(ctx context.Context, m *migration) (resources []schema.GroupVersionResource, failures []string, err error) {
-	groups, err := get[metav1.APIGroupList](ctx, m, "/apis")
-	if err != nil {
-		return nil, nil, err
-	}
-
-	versions := []schema.GroupVersion{{Version: "v1"}}
-	needsCRD := map[string]bool{} // by group
-	for _, group := range groups.Groups {
-		mayBeCustom := strings.Contains(group.Name, ".")
-		needsCRD[group.Name] = mayBeCustom && len(group.Versions) > 1
-		for _, version := range group.Versions { // the preferred one is first
-			versions = append(versions, schema.GroupVersion{Group: group.Name, Version: version.Version})
-		}
-	}
-
-	// Skip events by marking them as seen. There are many, and the garbage collector ignores them.
-	seen := map[schema.GroupResource]bool{{Resource: "events"}: true, {Group: "events.k8s.io", Resource: "events"}: true}
-	for _, version := range versions {
-		url := "/apis/" + version.String()
-		if version.Group == "" {
-			url = "/api/v1"
-		}
-		list, err := get[metav1.APIResourceList](ctx, m, url)
-		if err != nil {
-			failures = append(failures, err.Error())
-		}
-
-		for _, r := range list.APIResources {
-			resource := version.WithResource(r.Name)
-			canRewrite := slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "patch")
-			if !canRewrite || seen[resource.GroupResource()] {
-				continue
-			}
-			seen[resource.GroupResource()] = true
-
-			if needsCRD[resource.Group] {
-				resource, err = inStorageVersion(ctx, m, resource)
-				if err != nil {
-					failures = append(failures, err.Error())
-					continue
-				}
-			}
-			resources = append(resources, resource)
-		}
-	}
-	return resources, failures, nil
-}
-
-// inStorageVersion returns a custom resource in its storage version, because a patch through
-// another version drops the fields which that version lacks. It returns resource as it is if that
-// has no CRD, or if the storage version is not served. In that case the patch can drop such fields,
-// as any other client's write does.
-func inStorageVersion(ctx context.Context, m *migration, resource schema.GroupVersionResource) (schema.GroupVersionResource, error) {
-	crd, err := get[definition](ctx, m, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"+resource.GroupResource().String())
-	if apierrors.IsNotFound(err) {
-		return resource, nil
-	}
-	if err != nil {
-		return resource, err
-	}
-
-	if slices.Contains(crd.servedVersions(), crd.storageVersion()) {
-		resource.Version = crd.storageVersion()
-	}
-	return resource, nil
-}
-
-// get requests a path from the API server and decodes the JSON response.
-func get[T any](ctx context.Context, m *migration, url string) (result T, err error) {
-	response := m.raw.Get().AbsPath(url).SetHeader("Accept", "application/json").Do(ctx)
-	err = response.Error() // unlike the error of Raw, this has the server's message
-	if err == nil {
-		body, _ := response.Raw()
-		err = json.Unmarshal(body, &result)
-	}
-	if err != nil {
-		err = fmt.Errorf("get %s: %w", url, err)
-	}
-	return result, err
 }

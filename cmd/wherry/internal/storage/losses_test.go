@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +36,8 @@ func TestNothingIsLost(t *testing.T) {
 			"failed run":      testFailedSecondPatch,
 			"stored field":    testFieldOfStorageVersion,
 			"unreadable crd":  testUnreadableDefinition,
+			"single version":  testChildWithSingleVersion,
+			"hidden version":  testFailedDiscoveryOfStorageVersion,
 			"failures listed": testFailuresBeforeTheEnd,
 		} {
 			t.Run(name, func(t *testing.T) {
@@ -141,11 +144,7 @@ func testFieldOfStorageVersion(f *fixture) {
 // If the child's storage version is unknown, the child is left alone, with a warning.
 func testUnreadableDefinition(f *fixture) {
 	c := newVolumeChild(f)
-	forbidCRD := func(r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/customresourcedefinitions/volumes."+f.group) {
-			dropPermissions(r)
-		}
-	}
+	forbidCRD := forbid("/customresourcedefinitions/volumes." + f.group)
 
 	output, err := f.migrate(forbidCRD)
 	must(f.t, err)
@@ -157,6 +156,35 @@ func testUnreadableDefinition(f *fixture) {
 			f.t.Errorf("Migrate printed %q, want it to contain %q", output, want)
 		}
 	}
+}
+
+// A child whose kind is served in a single version needs no permission for its CRD, even in a group
+// with several versions.
+func testChildWithSingleVersion(f *fixture) {
+	c := newVolumeChildServedAs(f, "v1alpha1")
+	forbidCRD := forbid("/customresourcedefinitions/volumes." + f.group)
+
+	_, err := f.migrate(forbidCRD)
+	must(f.t, err)
+
+	c.wantSize()
+	c.wantOwners("v1")
+}
+
+// A child keeps its fields if its kind only seems to have a single version, because the discovery
+// of the other one has failed.
+func testFailedDiscoveryOfStorageVersion(f *fixture) {
+	c := newVolumeChild(f)
+	breakDiscovery := func(r *http.Request) {
+		if r.URL.Path == "/apis/"+f.group+"/v1alpha1" {
+			r.URL.Path += "-missing"
+		}
+	}
+
+	f.migrateAndWantOutput("were not checked", breakDiscovery)
+
+	c.wantSize()
+	c.wantOwners("v1")
 }
 
 // A run that ends early still names the objects that have failed until then.
@@ -179,6 +207,15 @@ func testFailuresBeforeTheEnd(f *fixture) {
 // dropPermissions makes the server forbid a request.
 func dropPermissions(r *http.Request) { r.Header.Set("Impersonate-User", "nobody") }
 
+// forbid returns a hook that makes the server forbid the requests whose path has the suffix.
+func forbid(suffix string) func(*http.Request) {
+	return func(r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, suffix) {
+			dropPermissions(r)
+		}
+	}
+}
+
 // A child is a dependent of a Backup. The field manager "operator" has applied it with a reference
 // to v1alpha1, and the storage version of Backups has become v1 since.
 type child struct {
@@ -198,7 +235,11 @@ func newConfigMapChild(f *fixture) *child {
 
 // newVolumeChild returns a child of a custom kind in the owner's group. The kind's storage version,
 // v1alpha1, has the field size. Its preferred version, v1, does not.
-func newVolumeChild(f *fixture) *child {
+func newVolumeChild(f *fixture) *child { return newVolumeChildServedAs(f, "v1", "v1alpha1") }
+
+// newVolumeChildServedAs is like newVolumeChild, but serves v1 only if that is among the versions.
+func newVolumeChildServedAs(f *fixture, versions ...string) *child {
+	servesV1 := strconv.FormatBool(slices.Contains(versions, "v1"))
 	_, err := f.apply(f.client.Resource(definitions), "volumes."+f.group, `{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
 		"metadata": {"name": "volumes.`+f.group+`"},
@@ -206,7 +247,7 @@ func newVolumeChild(f *fixture) *child {
 			"group": "`+f.group+`", "scope": "Namespaced",
 			"names": {"kind": "Volume", "plural": "volumes"},
 			"versions": [
-				{"name": "v1", "served": true, "storage": false, "schema": {"openAPIV3Schema": {"type": "object"}}},
+				{"name": "v1", "served": `+servesV1+`, "storage": false, "schema": {"openAPIV3Schema": {"type": "object"}}},
 				{"name": "v1alpha1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {
 					"type": "object", "properties": {"size": {"type": "string"}}
 				}}}
@@ -214,8 +255,9 @@ func newVolumeChild(f *fixture) *child {
 		}
 	}`)
 	must(f.t, err)
-	f.waitForDiscovery("v1", "volumes")
-	f.waitForDiscovery("v1alpha1", "volumes")
+	for _, version := range versions {
+		f.waitForDiscovery(version, "volumes")
+	}
 
 	c := &child{fixture: f, apiVersion: f.group + "/v1alpha1", kind: "Volume", name: "child", content: `"size": "1Gi"`}
 	c.resource = f.resource(f.group, "v1alpha1", "volumes").Namespace("default")
