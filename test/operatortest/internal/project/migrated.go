@@ -24,7 +24,8 @@ const (
 // readMigrated finds the manifests and the main package of a migrated project. Its error lists
 // everything that prevents a rehearsal.
 func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project, error) {
-	if rendered.err == nil && rendered.source != defaultOverlay {
+	isFromRecipe := rendered.err == nil && rendered.source != defaultOverlay
+	if isFromRecipe && !hasWorkloadBesideChart(rendered.text) {
 		rendered.helmNamespace = namespaceInRecipe(ctx, dir)
 	}
 	p, manifestErrs := readMigratedManifests(dir, rendered)

@@ -25,6 +25,28 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 // a chart, which outlast a filter that drops comments.
 var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
 
+// documentSeparator matches the start of the line between two YAML documents.
+var documentSeparator = regexp.MustCompile(`(?m)^---`)
+
+// hasWorkloadBesideChart reports whether text has the output of Helm, and also a Deployment or
+// DaemonSet from elsewhere. The chart may then be a mere dependency, in a namespace of its own.
+func hasWorkloadBesideChart(text []byte) bool {
+	if !helmOutput.Match(text) {
+		return false
+	}
+
+	documents := documentSeparator.Split(string(text), -1)
+	for _, document := range slices.DeleteFunc(documents, helmOutput.MatchString) {
+		objects, _ := decode([]byte(document)) // migratedObjects reports invalid manifests
+		for _, object := range objects {
+			if kind := object.GetKind(); kind == "Deployment" || kind == "DaemonSet" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
 // helm install, which takes it from a flag or from the user's kubeconfig. Unless the recipe has
 // that flag, it shows only where the chart must write it out, such as in the subjects of a binding.

@@ -5,6 +5,7 @@ package project
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -105,12 +106,43 @@ func TestNamespaceFlagOfHelm(t *testing.T) {
 			"Makefile":      "NAMESPACE = release\nrender:\n\t@" + tc.recipe + "\n",
 			"bin/helm":      "#!/bin/sh\ncat rendered.yaml\n",
 			"main.go":       mainWithManager,
-			"rendered.yaml": role + inOwnNamespace,
+			"rendered.yaml": role + "# Source: b.yaml\n" + inOwnNamespace,
 		}))
 
 		harness.Must(t, err)
 		expect.Equal(t, name+": namespace of the Role", p.NamespaceOf(p.Objects[0]), tc.want)
 		expect.Equal(t, name+": namespace of the pod", p.Pod.Namespace, "own")
 		expect.Equal(t, name+": warnings", len(p.Warnings()), 0)
+	}
+}
+
+// The flag of Helm applies only if the chart has the operator, and not just a dependency of it.
+func TestNamespaceFlagOfADependency(t *testing.T) {
+	const (
+		role      = "---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: a}}\n---\n"
+		configMap = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n"
+		source    = "---\n# Source: a.yaml\n"
+	)
+	deployment := deploymentWith("{name: manager}")
+	daemonSet := strings.Replace(deployment, "Deployment", "DaemonSet", 1)
+
+	for name, tc := range map[string]struct{ plain, chart, want string }{
+		"plain Deployment":       {plain: role + deployment, chart: source + configMap, want: "default"},
+		"plain DaemonSet":        {plain: role + daemonSet, chart: source + configMap, want: "default"},
+		"with its own namespace": {plain: role + inOwnNamespace, chart: source + configMap, want: "own"},
+		"operator in the chart":  {plain: role, chart: source + deployment, want: "release"},
+		"comments filtered out":  {chart: role + deployment, want: "release"},
+	} {
+		p, err := Read(t.Context(), newStubProject(t, projectFiles{
+			"Makefile":      "render:\n\t@cat plain.yaml\n\t@bin/helm template a . -n release\n",
+			"bin/helm":      "#!/bin/sh\ncat rendered.yaml\n",
+			"main.go":       mainWithManager,
+			"plain.yaml":    tc.plain + "\n",
+			"rendered.yaml": tc.chart,
+		}))
+
+		harness.Must(t, err)
+		expect.Equal(t, name+": namespace of the Role", p.NamespaceOf(p.Objects[0]), tc.want)
+		expect.Equal(t, name+": namespace of the pod", p.Pod.Namespace, tc.want)
 	}
 }
