@@ -24,8 +24,7 @@ const (
 // readMigrated finds the manifests and the main package of a migrated project. Its error lists
 // everything that prevents a rehearsal.
 func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project, error) {
-	isFromRecipe := rendered.err == nil && rendered.source != defaultOverlay
-	if isFromRecipe && !hasWorkloadBesideChart(rendered.text) {
+	if rendered.err == nil && rendered.source != defaultOverlay {
 		rendered.helmNamespace = namespaceInRecipe(ctx, dir)
 	}
 	p, manifestErrs := readMigratedManifests(dir, rendered)

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,33 +26,11 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 // a chart, which outlast a filter that drops comments.
 var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
 
-// documentSeparator matches the start of the line between two YAML documents.
-var documentSeparator = regexp.MustCompile(`(?m)^---`)
-
-// hasWorkloadBesideChart reports whether text has the output of Helm, and also a Deployment or
-// DaemonSet from elsewhere. The chart may then be a mere dependency, in a namespace of its own.
-func hasWorkloadBesideChart(text []byte) bool {
-	if !helmOutput.Match(text) {
-		return false
-	}
-
-	documents := documentSeparator.Split(string(text), -1)
-	for _, document := range slices.DeleteFunc(documents, helmOutput.MatchString) {
-		objects, _ := decode([]byte(document)) // migratedObjects reports invalid manifests
-		for _, object := range objects {
-			if kind := object.GetKind(); kind == "Deployment" || kind == "DaemonSet" {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
 // helm install, which takes it from a flag or from the user's kubeconfig. Unless the recipe has
 // that flag, it shows only where the chart must write it out, such as in the subjects of a binding.
 func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering) string {
-	if rendered.helmNamespace != "" {
+	if rendered.helmNamespace != "" && !isOutsideChart(rendered.text, container) {
 		return rendered.helmNamespace
 	}
 	if rendered.source == defaultOverlay {
@@ -75,6 +54,27 @@ func releaseNamespace(objects []*unstructured.Unstructured, container string, re
 		return metav1.NamespaceDefault
 	}
 	return bound[0]
+}
+
+// documentSeparator matches the start of the line between two YAML documents.
+var documentSeparator = regexp.MustCompile(`(?m)^---`)
+
+// isOutsideChart reports whether text has the output of Helm, but the workload with the operator's
+// container comes from elsewhere. The chart is then a dependency, with a namespace of its own.
+func isOutsideChart(text []byte, container string) bool {
+	if !helmOutput.Match(text) {
+		return false
+	}
+
+	documents := documentSeparator.Split(string(text), -1)
+	plainDocuments := slices.DeleteFunc(documents, helmOutput.MatchString)
+	objects, err := decode([]byte(strings.Join(plainDocuments, "---")))
+	if err != nil {
+		return false // migratedObjects reports invalid manifests
+	}
+
+	plain := &Project{Objects: objects}
+	return plain.findOperator(container) == nil
 }
 
 // boundNamespaces returns the namespaces in which the role bindings expect the named ServiceAccount.

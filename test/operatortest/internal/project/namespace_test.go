@@ -125,12 +125,15 @@ func TestNamespaceFlagOfADependency(t *testing.T) {
 	)
 	deployment := deploymentWith("{name: manager}")
 	daemonSet := strings.Replace(deployment, "Deployment", "DaemonSet", 1)
+	redis := strings.Replace(deploymentWith("{name: redis}"), "name: operator", "name: redis", 1)
 
 	for name, tc := range map[string]struct{ plain, chart, want string }{
 		"plain Deployment":       {plain: role + deployment, chart: source + configMap, want: "default"},
 		"plain DaemonSet":        {plain: role + daemonSet, chart: source + configMap, want: "default"},
 		"with its own namespace": {plain: role + inOwnNamespace, chart: source + configMap, want: "own"},
 		"operator in the chart":  {plain: role, chart: source + deployment, want: "release"},
+		"workload in the chart":  {plain: role + deployment, chart: source + redis, want: "default"},
+		"plain dependency":       {plain: role + redis, chart: source + deployment, want: "release"},
 		"comments filtered out":  {chart: role + deployment, want: "release"},
 	} {
 		p, err := Read(t.Context(), newStubProject(t, projectFiles{
