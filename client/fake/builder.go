@@ -93,6 +93,7 @@ func (f *ClientBuilder) WithRuntimeObjects(initRuntimeObjs ...runtime.Object) *C
 //
 // A watch starts with all existing objects if [InitialEvents] is on, or if it sets SendInitialEvents
 // or a resourceVersion. client-go's tracker panics if they are more than watch.DefaultChanSize.
+// Up to that number, a watch also gets them if it sets AllowWatchBookmarks, as informers do.
 func (f *ClientBuilder) WithObjectTracker(ot testing.ObjectTracker) *ClientBuilder {
 	f.tracker = ot
 	return f

@@ -46,6 +46,7 @@ func TestTrackerSendsExistingObjectsOnlyOnRequest(t *testing.T) {
 		"InitialEvents":           {behaviour: InitialEvents, want: both},
 		"SendInitialEvents":       {options: metav1.ListOptions{SendInitialEvents: new(true)}, want: both},
 		"SendInitialEvents false": {options: metav1.ListOptions{SendInitialEvents: new(false)}, want: onlyNew},
+		"as an informer":          {options: metav1.ListOptions{AllowWatchBookmarks: true}, want: both},
 		"from an earlier version": {options: metav1.ListOptions{ResourceVersion: "0"}, want: both},
 	}
 	for name, tc := range tests {
@@ -75,8 +76,12 @@ func TestTrackerWithManyObjectsCanBeWatched(t *testing.T) {
 
 		w, err := c.Watch(t.Context(), &corev1.ConfigMapList{})
 		must(t, err)
+		asInformer := &client.ListOptions{Raw: &metav1.ListOptions{AllowWatchBookmarks: true}}
+		informerWatch, err := c.Watch(t.Context(), &corev1.ConfigMapList{}, asInformer)
+		must(t, err)
 		synctest.Wait()
 
 		expect.Equal(t, "events", bufferedEvents(w), "")
+		expect.Equal(t, "events of an informer", bufferedEvents(informerWatch), "")
 	})
 }

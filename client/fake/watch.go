@@ -106,9 +106,7 @@ func (e *engine) watch(ctx context.Context, k *kind, s *selection, opts *metav1.
 	if own, ok := e.storage.(interface {
 		watch(context.Context, *kind, *subscription, bool) (watch.Interface, error)
 	}); ok {
-		// A tracker has no history. A watch from a version gets all objects, so that it misses none.
-		withExisting := e.behaviour.has(InitialEvents) || opts.ResourceVersion != "" || ptr.Deref(opts.SendInitialEvents, false)
-		return own.watch(ctx, k, &subscription{s: s, convert: convert}, withExisting)
+		return own.watch(ctx, k, &subscription{s: s, convert: convert}, e.needsExisting(k, s, opts))
 	}
 	e.mu.Lock() // no write may happen between the initial events and the start of the watch
 	defer e.mu.Unlock()
@@ -122,6 +120,26 @@ func (e *engine) watch(ctx context.Context, k *kind, s *selection, opts *metav1.
 	defer e.watches.mu.Unlock()
 	e.watches.open[k.gvr] = append(e.watches.open[k.gvr], sub)
 	return sub.watcher, nil
+}
+
+// needsExisting reports whether the watch of a tracker must start with all objects. A tracker has
+// no history, so a watch that follows a list would otherwise miss the writes between the two.
+func (e *engine) needsExisting(k *kind, s *selection, opts *metav1.ListOptions) bool {
+	isRequested := e.behaviour.has(InitialEvents) || ptr.Deref(opts.SendInitialEvents, false)
+	if isRequested || opts.ResourceVersion != "" {
+		return true
+	}
+
+	// Without ListVersions, an informer has no version to pass. But it always asks for bookmarks.
+	if !opts.AllowWatchBookmarks {
+		return false
+	}
+
+	// More objects than its channel holds would make the tracker panic.
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	existing, _ := e.storage.all(k, s.namespace) // a kind that cannot be listed can still be watched
+	return len(existing) <= int(watch.DefaultChanSize)
 }
 
 // sendInitialEvents sends the events that a new watch starts with.
