@@ -19,9 +19,10 @@ var hardTable = replayedTable{
 	newReplay: newHardReplay,
 	units:     []probe.Unit{probe.Heap, probe.Call, probe.Allocated},
 	cases: []replayedCase{
-		{flag: "list dashboards", title: "List of 300 ConfigMaps of 200 kB", remedy: notPacked},
+		{flag: "first list", title: "first List of 300 ConfigMaps of 200 kB", remedy: notPacked},
+		{flag: "list dashboards", title: "repeated List of them", remedy: notPacked},
 		{flag: "get dashboards", title: "Get of each of them in turn", remedy: notPacked},
-		{flag: "lister", title: "client-go lister, 10 in 5,000 pods", remedy: notPacked},
+		{flag: "lister", title: "repeated search by a client-go lister, 10 in 5,000 pods", remedy: notPacked},
 		{flag: "two indexes", title: "List of 1 in 5,000 pods by two field indexes", remedy: notPacked},
 		{flag: "scrape", title: "scrape, with custom resources in 60 namespaces"},
 		{flag: "debug page", title: "pod event, with Owns and the debug page"},
@@ -35,7 +36,7 @@ var collectorTable = replayedTable{
 	newReplay: newReplay,
 	units:     []probe.Unit{probe.Peak, probe.Call},
 	cases: []replayedCase{
-		{flag: "watches", title: "pod event with a predicate", remedy: collectsLess},
+		{flag: "watches", title: "pod event, with predicate, map function and index", remedy: collectsLess},
 		{flag: "get pods", title: "Get of each of 5,000 pods in turn", remedy: collectsLess},
 		{flag: "list pods", title: "List of 5,000 pods", remedy: collectsLess},
 	},

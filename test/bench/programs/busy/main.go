@@ -75,6 +75,8 @@ func run(ctx context.Context) error {
 		figures, err = measureEvents(ctx, mgr, *server, *name != "watches")
 	case "start":
 		figures, err = measureStart(ctx, mgr)
+	case "first list":
+		figures, err = measureFirstList(ctx, mgr)
 	default:
 		figures, err = measureReads(ctx, mgr, *name)
 	}

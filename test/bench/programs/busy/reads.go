@@ -48,6 +48,21 @@ func measureReads(ctx context.Context, mgr ctrl.Manager, name string) (probe.Fig
 	return figures, errors.Join(err, readErr)
 }
 
+// measureFirstList returns the cost of listing the dashboards in a cache that has synced, but has
+// served no read. A List after a long pause also finds no decoded objects.
+func measureFirstList(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
+	start(ctx, mgr)
+
+	// GetInformer waits for the sync, which must not count.
+	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.ConfigMap{}); err != nil {
+		return nil, err
+	}
+
+	return probe.Cost(1, func(int) error {
+		return listExpecting(ctx, mgr.GetClient(), workload.Dashboards, &corev1.ConfigMapList{})
+	})
+}
+
 // prepareRead returns the read for a value of -case.
 func prepareRead(ctx context.Context, mgr ctrl.Manager, name string) (readCase, error) {
 	switch name {
