@@ -1,0 +1,114 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+// These tests count bytes and allocations, which vary less than time.
+
+// liveBytes returns the size of the reachable objects on the heap.
+func liveBytes() float64 {
+	runtime.GC()
+	runtime.GC() // a sync.Pool is emptied by the second collection
+
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc)
+}
+
+// An operator copies one large text into many ConfigMaps. Apply must fill each of them with the
+// server's response, but needs no further copy.
+func TestApplyHoldsOneCopyOfEachConfigMap(t *testing.T) {
+	const count, size = 30, 100_000
+	text := strings.Repeat("x", size)
+
+	rules := map[string]keep.Rule{"no rule": noRule, "Retain": keep.Retain, "Replace": keep.Replace, "Once": keep.Once}
+	for name, rule := range rules {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			newChildren := func() (children []client.Object) {
+				for i := range count {
+					children = append(children, keep.With(configMapWithText(fmt.Sprint("copy-", i), text), rule))
+				}
+				return children
+			}
+			f.mustApply(newChildren()...)
+			before := liveBytes()
+
+			// Apply lists the children for pruning after it has applied the last one.
+			var during float64
+			f.beforeNext("list ConfigMap", func() { during = liveBytes() })
+			f.mustApply(newChildren()...)
+
+			if copies := (during - before) / (count * size); copies > 1.3 {
+				t.Errorf("Apply holds %.2f copies of each ConfigMap, want at most 1.3", copies)
+			}
+		})
+	}
+}
+
+// unchangedClient acts like the manager's client for an unchanged ConfigMap: a read shares the
+// strings of the cache, and an apply is skipped.
+type unchangedClient struct {
+	noPatchClient
+	cached *corev1.ConfigMap
+}
+
+func (c unchangedClient) Get(_ context.Context, _ client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
+	c.cached.DeepCopyInto(obj.(*corev1.ConfigMap))
+	return nil
+}
+
+func (unchangedClient) List(context.Context, client.ObjectList, ...client.ListOption) error {
+	return nil
+}
+
+func TestUnchangedConfigMapIsNotCopied(t *testing.T) {
+	const calls, size = 10, 900_000
+	text := strings.Repeat("x", size)
+	server, site := newSite()
+	stored := configMapWithText("rules", text)
+	must(t, configMapSet.Apply(t.Context(), server, site, stored))
+	c := unchangedClient{noPatchClient{server}, stored}
+	var before, after runtime.MemStats
+
+	runtime.ReadMemStats(&before)
+	for range calls {
+		must(t, configMapSet.Apply(t.Context(), c, site, configMapWithText("rules", text)))
+	}
+	runtime.ReadMemStats(&after)
+
+	if perCall := (after.TotalAlloc - before.TotalAlloc) / calls; perCall > size/10 {
+		t.Errorf("a call allocates %d bytes, want at most a tenth of the text's %d", perCall, size)
+	}
+}
+
+// Decoding a status would need at least one allocation for each of its values.
+func TestUnchangedStatusIsNotDecoded(t *testing.T) {
+	const hosts = 2000 // about 50 kB
+	var status ReportStatus
+	for i := range hosts {
+		status.Hosts = append(status.Hosts, fmt.Sprintf("host-%05d.example.com", i))
+	}
+	c, report := newReadyReport(t, status)
+
+	allocations := testing.AllocsPerRun(10, func() {
+		must(t, changeStatus(t.Context(), c, report, func(*ReportStatus) {}))
+	})
+
+	if allocations > hosts/10 {
+		t.Errorf("a call makes %.0f allocations, want at most %d", allocations, hosts/10)
+	}
+}
