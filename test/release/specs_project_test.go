@@ -43,7 +43,7 @@ func newChecksProject(t *testing.T) string {
 
 	// These come from the guides and the examples, so that the test checks what users copy.
 	for name, source := range map[string]string{
-		"internal/guides/autoscaled.go":    "../internal/guides/autoscaled.go",
+		"internal/guides/autoscaled.go":    examplesDir + "/guides/autoscaled.go",
 		"test/prerequisites/database.yaml": examplesDir + "/database/crd.yaml",
 		"test/prerequisites/hosted.yaml":   examplesDir + "/hosted/api/crd.yaml",
 		"config/samples/database.yaml":     examplesDir + "/database/sample.yaml",

@@ -18,9 +18,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/examples/guides"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/argocd"
-	"github.com/wherry-dev/wherry/test/internal/guides"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 

@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/test/internal/guides"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
+	"github.com/wherry-dev/wherry/examples/guides"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 )
 
 // syncCopies copies a Site's Secret to the namespaces in the Site's annotation "copy-to".

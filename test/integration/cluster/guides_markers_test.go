@@ -20,7 +20,7 @@ import (
 // installPools installs the CRD that is generated from the kubebuilder markers under test.
 var installPools = sync.OnceValue(func() error {
 	crds := envtest.CRDInstallOptions{
-		Paths:   []string{"../../internal/guides/markers"},
+		Paths:   []string{"../../../examples/guides/markers"},
 		MaxTime: harness.Timeout,
 	}
 	_, err := envtest.InstallCRDs(env.Config, crds)

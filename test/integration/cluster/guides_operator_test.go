@@ -24,8 +24,8 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/test/internal/guides"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
+	"github.com/wherry-dev/wherry/examples/guides"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
@@ -33,11 +33,11 @@ import (
 var rbacMarker = regexp.MustCompile(`\+kubebuilder:rbac:groups="?([^",]*)"?,resources=([^,]+),verbs=(\S+)`)
 
 // grantRBACOf gives the operator a Role in a namespace. The Role's rules come from the markers in
-// the named files of test/internal/guides.
+// the named files of examples/guides.
 func (f *siteFixture) grantRBACOf(namespace string, files ...string) {
 	role := &rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "operator"}}
 	for _, file := range files {
-		text, err := os.ReadFile("../../internal/guides/" + file)
+		text, err := os.ReadFile("../../../examples/guides/" + file)
 		harness.Must(f, err)
 		for _, match := range rbacMarker.FindAllStringSubmatch(string(text), -1) {
 			group, resources, verbs := match[1], match[2], match[3]

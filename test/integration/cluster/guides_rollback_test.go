@@ -8,8 +8,8 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 
+	"github.com/wherry-dev/wherry/examples/guides"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/guides"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 

@@ -20,9 +20,9 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
@@ -30,7 +30,7 @@ import (
 // knows this kind and has no cache.
 var siteClient = sync.OnceValues(func() (client.Client, error) {
 	crds := envtest.CRDInstallOptions{
-		Paths:   []string{"../../internal/guides/v1alpha1/sites.yaml"},
+		Paths:   []string{"../../../examples/guides/v1alpha1/sites.yaml"},
 		MaxTime: harness.Timeout,
 	}
 	_, err := envtest.InstallCRDs(env.Config, crds)

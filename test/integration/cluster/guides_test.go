@@ -4,7 +4,7 @@
 package cluster_test
 
 // These tests run the examples of the guides, through the steps whose output the pages show.
-// The examples are in test/internal/guides. Each test starts with a custom resource, the Site
+// The examples are in examples/guides. Each test starts with a custom resource, the Site
 // "blog", which has the image example.com/blog:1 and refers to a Secret "login".
 
 import (
@@ -21,12 +21,12 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/guides"
+	"github.com/wherry-dev/wherry/examples/guides/finalizers"
+	"github.com/wherry-dev/wherry/examples/guides/references"
+	"github.com/wherry-dev/wherry/examples/guides/status"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/guides"
-	"github.com/wherry-dev/wherry/test/internal/guides/finalizers"
-	"github.com/wherry-dev/wherry/test/internal/guides/references"
-	"github.com/wherry-dev/wherry/test/internal/guides/status"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 

@@ -28,12 +28,12 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/cluster/recorder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/examples/guides/movetokeep/database"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
-	"github.com/wherry-dev/wherry/test/internal/movetokeep/database"
 )
 
-const moveDir = "../../internal/movetokeep"
+const moveDir = "../../../examples/guides/movetokeep"
 
 // An operatorRelease is one state of the operator in docs/move-to-keep.md.
 type operatorRelease struct {

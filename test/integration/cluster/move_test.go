@@ -17,12 +17,12 @@ import (
 	"github.com/wherry-dev/wherry/cluster/recorder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/examples/guides/movetokeep/before"
+	"github.com/wherry-dev/wherry/examples/guides/movetokeep/database"
+	"github.com/wherry-dev/wherry/examples/guides/movetokeep/step1"
+	"github.com/wherry-dev/wherry/examples/guides/movetokeep/step2"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
-	"github.com/wherry-dev/wherry/test/internal/movetokeep/before"
-	"github.com/wherry-dev/wherry/test/internal/movetokeep/database"
-	"github.com/wherry-dev/wherry/test/internal/movetokeep/step1"
-	"github.com/wherry-dev/wherry/test/internal/movetokeep/step2"
 )
 
 // These tests run the code and the commands of docs/move-to-keep.md.

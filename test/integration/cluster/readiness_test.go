@@ -20,8 +20,8 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/guides/status"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/guides/status"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 

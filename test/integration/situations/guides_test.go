@@ -11,11 +11,11 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/test/internal/guides"
-	"github.com/wherry-dev/wherry/test/internal/guides/finalizers"
-	"github.com/wherry-dev/wherry/test/internal/guides/references"
-	"github.com/wherry-dev/wherry/test/internal/guides/status"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
+	"github.com/wherry-dev/wherry/examples/guides"
+	"github.com/wherry-dev/wherry/examples/guides/finalizers"
+	"github.com/wherry-dev/wherry/examples/guides/references"
+	"github.com/wherry-dev/wherry/examples/guides/status"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 )
 
 const (
@@ -50,7 +50,7 @@ var guideRows = []row{
 // The basic reconciler runs a Deployment and a Service for each Site.
 var childrenRow = row{
 	name:    "children",
-	sources: []string{"test/internal/guides/children.go"},
+	sources: []string{"examples/guides/children.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
 		r := &guides.SiteReconciler{Client: mgr.GetClient()}
 		return r.SetupWithManager(mgr)
@@ -65,7 +65,7 @@ var childrenRow = row{
 // SyncInStages runs a migration Job before it updates the Deployment.
 var stagesRow = row{
 	name:    "stages",
-	sources: []string{"test/internal/guides/stages.go"},
+	sources: []string{"examples/guides/stages.go"},
 	setUp:   withSync((*guides.SiteReconciler).SyncInStages),
 
 	object: site,
@@ -81,7 +81,7 @@ var stagesRow = row{
 // SyncServer has the same stages, and also lets users scale and suspend a Site.
 var serverRow = row{
 	name:    "server",
-	sources: []string{"test/internal/guides/server.go"},
+	sources: []string{"examples/guides/server.go"},
 	setUp:   withSync((*guides.SiteReconciler).SyncServer),
 
 	object: site,
@@ -97,7 +97,7 @@ var serverRow = row{
 // ApplyStorage creates only the password and the PVC of a Site.
 var dataRow = row{
 	name:    "data",
-	sources: []string{"test/internal/guides/data.go"},
+	sources: []string{"examples/guides/data.go"},
 	setUp: withSync(func(r *guides.SiteReconciler, ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 		return ctrl.Result{}, guides.ApplyStorage(ctx, r.Client, site)
 	}),
@@ -114,7 +114,7 @@ var dataRow = row{
 // the backup itself.
 var lastBackupRow = row{
 	name:    "last-backup",
-	sources: []string{"test/internal/guides/backup.go"},
+	sources: []string{"examples/guides/backup.go"},
 	setUp:   withSync((*guides.SiteReconciler).SyncWithBackup),
 
 	object: site,
@@ -131,7 +131,7 @@ var lastBackupRow = row{
 // This reconciler has no children. It copies the user's name from a Secret to the Site's status.
 var statusRow = row{
 	name:    "status",
-	sources: []string{"test/internal/guides/status/status.go"},
+	sources: []string{"examples/guides/status/status.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
 		r := &status.SiteReconciler{Client: mgr.GetClient()}
 		return r.SetupWithManager(mgr)
@@ -156,7 +156,7 @@ var statusRow = row{
 // This reconciler copies the user's name from the Site's Secret to a ConfigMap.
 var referencesRow = row{
 	name:    "references",
-	sources: []string{"test/internal/guides/references/references.go"},
+	sources: []string{"examples/guides/references/references.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
 		r := &references.SiteReconciler{Client: mgr.GetClient()}
 		return r.SetupWithManager(mgr)
@@ -179,7 +179,7 @@ var referencesRow = row{
 // All Sites share the ConfigMap "routes". A finalizer removes the entry of a deleted Site.
 var finalizersRow = row{
 	name:    "finalizers",
-	sources: []string{"test/internal/guides/finalizers/finalizers.go"},
+	sources: []string{"examples/guides/finalizers/finalizers.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
 		r := &finalizers.SiteReconciler{Client: mgr.GetClient()}
 		return r.SetupWithManager(mgr)
@@ -200,7 +200,7 @@ var finalizersRow = row{
 // The labeller copies the label team=shop from the test's namespace to each ConfigMap.
 var labellerRow = row{
 	name:    "labeller",
-	sources: []string{"test/internal/guides/labeller.go"},
+	sources: []string{"examples/guides/labeller.go"},
 	setUp: func(_ *fixture, mgr ctrl.Manager) error {
 		r := &guides.Labeller{Client: mgr.GetClient()}
 		return r.SetupWithManager(mgr)

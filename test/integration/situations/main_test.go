@@ -27,10 +27,10 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	database "github.com/wherry-dev/wherry/examples/database/reconciler"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 	hostedapi "github.com/wherry-dev/wherry/examples/hosted/api"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
 	"github.com/wherry-dev/wherry/test/envtest"
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
@@ -43,7 +43,7 @@ var (
 		root + "examples/hosted/api/crd.yaml",
 		root + "examples/database/crd.yaml",
 		root + "examples/operator/config/crd/bases",
-		root + "test/internal/guides/v1alpha1/sites.yaml",
+		root + "examples/guides/v1alpha1/sites.yaml",
 		"testdata/tutorial/crd.yaml",
 	}}
 	scheme    *runtime.Scheme
@@ -73,6 +73,10 @@ func TestEachReconcilerHasARow(t *testing.T) {
 	}
 
 	checkFile := func(path string, _ fs.DirEntry, err error) error {
+		// These are the stages of an upgrade, which test/integration/cluster runs in turn.
+		if path == "examples/guides/movetokeep" {
+			return fs.SkipDir
+		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -83,7 +87,6 @@ func TestEachReconcilerHasARow(t *testing.T) {
 		return nil
 	}
 	harness.Must(t, fs.WalkDir(os.DirFS(root), "examples", checkFile))
-	harness.Must(t, fs.WalkDir(os.DirFS(root), "test/internal/guides", checkFile))
 }
 
 // readFile returns a file of the repository.

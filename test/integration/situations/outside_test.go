@@ -11,13 +11,13 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/test/internal/guides/outside"
+	"github.com/wherry-dev/wherry/examples/guides/outside"
 )
 
 // Each Site has a queue at a service outside the cluster. A finalizer deletes it.
 var outsideRow = row{
 	name:    "outside",
-	sources: []string{"test/internal/guides/outside/outside.go"},
+	sources: []string{"examples/guides/outside/outside.go"},
 	setUp: func(f *fixture, mgr ctrl.Manager) error {
 		r := &outside.SiteReconciler{Client: mgr.GetClient(), QueueURL: f.serveQueues()}
 		return r.SetupWithManager(mgr)

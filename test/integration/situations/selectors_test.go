@@ -29,7 +29,7 @@ func TestCopiedChildrenKeepSelectorsApartFromLabels(t *testing.T) {
 		name, dir string
 		files     map[string]string // further files for the overlay
 	}{
-		{name: "guides", dir: "test/internal/guides"},
+		{name: "guides", dir: "examples/guides"},
 		{name: "patterns", dir: "examples/patterns"},
 		{name: "tutorial", dir: tutorialDir, files: tutorialFiles(t)},
 		{

@@ -6,7 +6,7 @@ package guides
 import (
 	"testing"
 
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 )
 
 func TestAddedLabel(t *testing.T) {

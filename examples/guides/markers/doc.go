@@ -1,0 +1,8 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package markers has the markers of docs/api-types.md. go generate writes their CRD.
+//
+// +groupName=web.example.com
+// +versionName=v1
+package markers

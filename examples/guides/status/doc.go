@@ -1,0 +1,5 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package status is the example of docs/status.md.
+package status
