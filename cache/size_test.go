@@ -107,3 +107,31 @@ func TestMeasuringSurvivesAPanicInAUsersType(t *testing.T) {
 		expect.Equal(t, "objects in the metrics", r.gauge("objects"), 1)
 	})
 }
+
+// A kind can have both packed and decoded objects. The decoded ones are then sampled too.
+func TestScrapeSamplesTheDecodedObjectsOfAPackedKind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const total, sampleSize, scrapes = 200, 32, 20
+		var measured atomic.Int32
+		keepDecoded := callWhenMeasured(func() { measured.Add(1) })
+		keepHalfDecoded := func(in any) (any, error) {
+			if in.(metav1.Object).GetNamespace() == "packed" {
+				return in, nil
+			}
+			return keepDecoded(in)
+		}
+		var objects []map[string]any
+		for i := range total / 2 {
+			objects = append(objects, configMap("packed", fmt.Sprint(i)), configMap("decoded", fmt.Sprint(i)))
+		}
+		r := start(t, cache.Options{DefaultPacked: new(true), DefaultTransform: keepHalfDecoded}, objects...)
+		r.informer(&corev1.ConfigMap{})
+		synctest.Wait()
+
+		for range scrapes {
+			r.gauge("bytes")
+		}
+
+		expect.Equal(t, "measured objects", measured.Load(), sampleSize)
+	})
+}
