@@ -4,6 +4,8 @@
 package cluster_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -105,4 +107,58 @@ func readsOwnWrite(t *testing.T, server *servertest.Server, c client.Client) boo
 
 	noError(t, c.List(t.Context(), &pods))
 	return len(pods.Items) == 1
+}
+
+// A router has a cache for pods and one for all other kinds. It does what the log advises for such a
+// wrapper: it passes each write to the cache that holds the object.
+type router struct {
+	unexportedCache
+	pods cache.Cache
+}
+
+func (r router) Start(ctx context.Context) error {
+	podsErr := make(chan error)
+	go func() { podsErr <- r.pods.Start(ctx) }()
+	return errors.Join(r.unexportedCache.Start(ctx), <-podsErr)
+}
+
+func (r router) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	if _, isPods := list.(*corev1.PodList); isPods {
+		return r.pods.List(ctx, list, opts...)
+	}
+	return r.unexportedCache.List(ctx, list, opts...)
+}
+
+func (r router) ObserveWrite(write client.Write) func(client.Outcome) {
+	holder := r.unexportedCache
+	if write.GroupVersionKind.Kind == "Pod" {
+		holder = r.pods
+	}
+	return holder.(client.WriteObserver).ObserveWrite(write)
+}
+
+// Embedding one of several caches would silence the log, but hide the writes to the others. So the
+// log has separate advice for such a wrapper, and following it shows the client its own writes.
+func TestAdviceForAWrapperOfSeveralCaches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		server := servertest.New()
+		startCluster(t, server, func(o *cluster.Options) {
+			o.Logger = loggerWritingTo(&log)
+			o.NewCache = func(config *rest.Config, opts cache.Options) (cache.Cache, error) {
+				inner, err := cache.New(config, opts)
+				return opaqueWrapper{inner}, err
+			}
+		})
+		expect.Contains(t, "log", log.String(), "if it wraps several, implement client.WriteObserver and pass each write")
+
+		advised := startCluster(t, server, func(o *cluster.Options) {
+			o.NewCache = func(config *rest.Config, opts cache.Options) (cache.Cache, error) {
+				others, othersErr := cache.New(config, opts)
+				pods, podsErr := cache.New(config, opts)
+				return router{others, pods}, errors.Join(othersErr, podsErr)
+			}
+		})
+		expect.Equal(t, "a read includes the own write", readsOwnWrite(t, server, advised.GetClient()), true)
+	})
 }
