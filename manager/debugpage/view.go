@@ -209,7 +209,7 @@ func times(n int) string {
 }
 
 func cacheSection(now time.Time, kinds []cache.KindContents) section {
-	s := section{title: "Cache", columns: []column{{"Kind", 40, ""}, {"Objects", 10, ""}, {"Size", 12, ""}, {"Skipped writes", 16, ""}, {"Last event", 14, ""}}}
+	s := section{title: "Cache", columns: []column{{"Kind", 40, ""}, {"Objects", 10, ""}, {"Size as sent", 12, ""}, {"Skipped writes", 16, ""}, {"Last event", 14, ""}}}
 	for _, k := range kinds {
 		r := row{problem: k.Error != "", cells: []string{strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)"), fmt.Sprint(k.Objects), size(k.Bytes), fmt.Sprint(k.SkippedWrites), "none"}}
 		if !k.LastEvent.IsZero() {
