@@ -4,6 +4,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -42,7 +43,8 @@ func TestCopiedFile(t *testing.T) {
 	t.Parallel()
 	const withTag = "-tags=operatortest"
 	project := newMigratedProject(t)
-	write(t, project.path(copiedTest), fileOfTheGuide(t))
+	must(t, os.RemoveAll(project.path("test/operator"))) // it has the file of an earlier release
+	shell(t, project.dir, copyCommandsOfTheGuide(t))
 	shell(t, project.dir, "go mod tidy")
 
 	t.Run("kubebuilder's targets leave it out", func(t *testing.T) {
@@ -76,18 +78,17 @@ func TestCopiedFile(t *testing.T) {
 	})
 }
 
-// fileOfTheGuide joins the Go blocks of docs/test-migrated.md.
-func fileOfTheGuide(t *testing.T) string {
+// copyCommandsOfTheGuide returns the first shell block of docs/test-migrated.md, with this checkout
+// as the clone.
+func copyCommandsOfTheGuide(t *testing.T) string {
 	t.Helper()
 	page := read(t, filepath.Join(repoRoot(t), "docs/test-migrated.md"))
 
-	var blocks []string
-	for _, rest := range strings.Split(page, "```go\n")[1:] {
-		code, _, _ := strings.Cut(rest, "```")
-		blocks = append(blocks, code)
+	_, rest, found := strings.Cut(page, "```sh\n")
+	if !found {
+		t.Fatal("docs/test-migrated.md has no shell block")
 	}
-	if len(blocks) == 0 {
-		t.Fatal("docs/test-migrated.md has no Go block")
-	}
-	return strings.Join(blocks, "\n")
+
+	commands, _, _ := strings.Cut(rest, "```")
+	return strings.ReplaceAll(commands, "../wherry", "'"+repoRoot(t)+"'")
 }

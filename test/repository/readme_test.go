@@ -87,9 +87,6 @@ func TestSnippetsCompile(t *testing.T) {
 	code := sources(t)
 	seen := 0
 	for _, page := range pages(t) {
-		if filepath.ToSlash(page) == "docs/test-migrated.md" {
-			continue // TestCopiedFile in test/release runs the code of the page itself.
-		}
 		b, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
