@@ -28,7 +28,9 @@ type RouteReconciler struct {
 }
 
 // SetupWithManager adds the controller, and an index of the Routes by host. With the index, a
-// reconcile reads only the Routes of one host, so only their changes start it again.
+// reconcile reads only the Routes of one host, so only their changes start it again. If it listed
+// all Routes, TrackReads would reconcile every Route after each change. The filter keeps a new
+// status of one Route from reconciling the others.
 func (r *RouteReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager) error {
 	host := func(route client.Object) []string { return []string{hostOf(route.(*api.Route))} }
 	if err := mgr.GetFieldIndexer().IndexField(ctx, &api.Route{}, "host", host); err != nil {

@@ -3,7 +3,9 @@
 
 package cluster_test
 
-// These tests check "Deletion order" in docs/finalizers.md. They call package keep as a reconciler
+// These tests check "Two deletions wait for each other" in docs/troubleshooting.md.
+//
+// They call package keep as a reconciler
 // would, one reconcile at a time.
 
 import (

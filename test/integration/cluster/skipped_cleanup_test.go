@@ -17,7 +17,9 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// This test follows "Deletion order" in docs/finalizers.md. Two Sites play a database cluster and a
+// This test follows "Two deletions wait for each other" in docs/troubleshooting.md.
+//
+// Two Sites play a database cluster and a
 // user who has an account on the cluster's server. When both are deleted, the user's clean-up must
 // still drop the account if the server runs. If the server is gone, it must not block the deletion.
 func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
