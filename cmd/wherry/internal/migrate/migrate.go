@@ -50,6 +50,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return err
 	}
 
+	moduleGo, workspaceGo := p.goVersion(), p.workspace.goVersion()
 	if err := p.atomically(func() error { return p.migrate(ctx, to) }); err != nil {
 		p.printTodo(editsSince(runtimeVersion))
 		return err
@@ -57,6 +58,8 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 
 	p.todo = append(p.todo, code.OldToolchains(p.mod)...)
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, runtimeVersion)
+	p.printRaisedGo("go.mod", moduleGo, p.goVersion())
+	p.printRaisedGo("go.work", workspaceGo, p.workspace.goVersion())
 	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). This requires go.mod%s, go.sum%[2]s and %s.",
 		tool.Quote(p.dir), backupSuffix, recordFile)
 

@@ -4,6 +4,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 
@@ -24,8 +25,26 @@ func (p *project) printNextSteps(ctx context.Context, target origin.Origin) {
 		p.say("See docs/projects.md#share-a-project in Wherry's repository.")
 	}
 
-	p.say("\nOne test file runs the whole operator on a simulated cluster, with its own manifests and role.")
-	p.say("Copy it from compat/README.md#test-the-whole-operator in Wherry's repository.")
+	p.say("\nNot every operator needs less memory. To see whether yours does, read docs/memory.md in Wherry's repository.")
+	p.say("One test file runs the whole operator on a simulated cluster, with its own manifests and role.")
+	p.say("See docs/test-migrated.md in Wherry's repository.")
+}
+
+// goVersion returns the version in the go line of go.mod, or "" if there is no such line.
+func (p *project) goVersion() string {
+	if p.mod.Go == nil {
+		return ""
+	}
+	return p.mod.Go.Version
+}
+
+// printRaisedGo says so if the go line of the named file has changed. The project's colleagues, CI
+// and image then need a newer Go.
+func (p *project) printRaisedGo(file, before, after string) {
+	if after != before {
+		p.say("The go line of %s is raised from %s to %s. Whoever builds the operator needs that version of Go.",
+			file, cmp.Or(before, "none"), after)
+	}
 }
 
 // repositoryContains reports whether path is inside the project's git repository. For a project

@@ -12,7 +12,7 @@ import (
 )
 
 // A migration says that others need the clone, unless they get it with the repository. Its last
-// line always names the test for the whole operator.
+// lines always name the page on memory, and the test for the whole operator.
 func TestNextSteps(t *testing.T) {
 	setUpProxy(t)
 	for _, tc := range []struct {
@@ -35,7 +35,24 @@ func TestNextSteps(t *testing.T) {
 			wantCount(t, output, "Your CI and your colleagues need that clone", tc.wantWarnings)
 			wantCount(t, output, "git submodule add", tc.wantWarnings)
 			lines := strings.Split(strings.TrimSpace(output), "\n")
-			wantContains(t, lines[len(lines)-1], "compat/README.md#test-the-whole-operator")
+			wantContains(t, lines[len(lines)-1], "docs/test-migrated.md")
+			wantContains(t, lines[len(lines)-3], "docs/memory.md")
 		})
 	}
+}
+
+// A migration says that it has raised a go line, and says so only in the run that does it.
+func TestRaisedGoLineIsReported(t *testing.T) {
+	setUpProxy(t)
+	clone := newCheckout(t, t.TempDir())
+	workspace := t.TempDir()
+	dir := newOperator(t, filepath.Join(workspace, "operator"))
+	writeFiles(t, workspace, files{"go.work": "go 1.25.0\nuse ./operator\n"})
+
+	first := mustMigrate(t, clone, dir)
+	second := mustMigrate(t, clone, dir)
+
+	wantContains(t, first, "The go line of go.mod is raised from 1.24.0 to 1.26.0.")
+	wantContains(t, first, "The go line of go.work is raised from 1.25.0 to 1.26.0.")
+	wantNotContains(t, second, "is raised")
 }
