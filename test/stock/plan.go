@@ -114,6 +114,7 @@ var suites = []suite{
 	{dir: "integration/controller", oldestOnly: true},
 	{dir: "integration/tracking", oldestOnly: true},
 	{dir: "integration/webhook", oldestOnly: true},
+	{dir: "bench/objects", oldestOnly: true},
 }
 
 // omittedSuites are the packages that do not run although they start a server or are in
