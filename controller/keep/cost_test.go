@@ -28,6 +28,28 @@ func liveBytes() float64 {
 	return float64(stats.HeapAlloc)
 }
 
+// decodingClient gives each ConfigMap its own copy of the texts, as decoding a response does. The
+// fake client's results share them with its store.
+type decodingClient struct{ client.Client }
+
+func (c decodingClient) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+	defer cloneTexts(obj)
+	return c.Client.Get(ctx, key, obj, opts...)
+}
+
+func (c decodingClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+	defer cloneTexts(obj)
+	return c.Client.Patch(ctx, obj, patch, opts...)
+}
+
+func cloneTexts(obj client.Object) {
+	if configMap, ok := obj.(*corev1.ConfigMap); ok {
+		for name, text := range configMap.Data {
+			configMap.Data[name] = strings.Clone(text)
+		}
+	}
+}
+
 // An operator copies one large text into many ConfigMaps. Apply must fill each of them with the
 // server's response, but needs no further copy.
 func TestApplyHoldsOneCopyOfEachConfigMap(t *testing.T) {
@@ -38,6 +60,8 @@ func TestApplyHoldsOneCopyOfEachConfigMap(t *testing.T) {
 	for name, rule := range rules {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
+			f.Client = decodingClient{f.Client}
+			f.cache = f.Client
 			newChildren := func() (children []client.Object) {
 				for i := range count {
 					children = append(children, keep.With(configMapWithText(fmt.Sprint("copy-", i), text), rule))
@@ -52,8 +76,8 @@ func TestApplyHoldsOneCopyOfEachConfigMap(t *testing.T) {
 			f.beforeNext("list ConfigMap", func() { during = liveBytes() })
 			f.mustApply(newChildren()...)
 
-			if copies := (during - before) / (count * size); copies > 1.3 {
-				t.Errorf("Apply holds %.2f copies of each ConfigMap, want at most 1.3", copies)
+			if copies := (during - before) / (count * size); copies < 0.9 || copies > 1.3 {
+				t.Errorf("Apply holds %.2f copies of each ConfigMap, want 0.9 to 1.3", copies)
 			}
 		})
 	}
