@@ -1,0 +1,104 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package roundtrip
+
+import (
+	"slices"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
+)
+
+// madeUpValues returns the values to try for the elements of the field. It is enough that one of
+// them survives. A struct lacks the fields whose paths are in except.
+func (b blankField) madeUpValues(except []string) []any {
+	values := madeUpElements(&b.schema, b.path, except)
+
+	// If the conversion parses free-form JSON, also offer it the keys that it knows.
+	if b.shape() == freeFormShape && b.counterpart != nil && shapeOf(b.counterpart) == structShape {
+		values = append(values, madeUpElements(b.counterpart, b.path, except)...)
+	}
+	return values
+}
+
+// madeUpElements returns values for the elements of the field at path.
+func madeUpElements(schema *apiextensionsv1.JSONSchemaProps, path string, except []string) []any {
+	switch shapeOf(schema) {
+	case structShape:
+		return madeUpStructs(elementSchema(schema), path, except)
+	case emptyStructShape:
+		return []any{map[string]any{}}
+	case freeFormShape:
+		return []any{map[string]any{"key": "value"}}
+	}
+	return slices.DeleteFunc(madeUpScalars(elementSchema(schema)), isBlank)
+}
+
+// madeUpStructs returns structs with all of their fields. The first struct has the first value of
+// each field, the second struct the second value, and so on.
+func madeUpStructs(schema *apiextensionsv1.JSONSchemaProps, path string, except []string) []any {
+	const count = 4 // enough to reach the largest number
+	structs := make([]any, count)
+	for i := range structs {
+		structs[i] = map[string]any{}
+	}
+
+	for name, property := range schema.Properties {
+		fieldPath := path + "." + name
+		values := madeUpElements(&property, fieldPath, except)
+		if len(values) == 0 || slices.Contains(except, fieldPath) {
+			continue
+		}
+		for i, object := range structs {
+			f := field{object: object.(map[string]any), name: name, schema: property}
+			f.setElements(values[i%len(values)])
+		}
+	}
+	return structs
+}
+
+// madeUpScalars returns values of the type that schema asks for. Some are large, so that they do
+// not become 0 in a conversion to a coarser unit, such as days or GiB.
+func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
+	var values []any
+	switch allowed := enum.Values(schema); {
+	case len(allowed) > 0:
+		for _, value := range allowed {
+			values = append(values, decode(value))
+		}
+
+	case schema.Type == "boolean":
+		values = []any{true}
+
+	case schema.Type == "integer", schema.Type == "number":
+		// There is a large number for each of int16, int32 and int64.
+		for _, number := range []float64{1, 1 << 14, 1 << 30, 1 << 50, -1} {
+			values = append(values, withinBounds(number, schema))
+		}
+		values = slices.Compact(values)
+
+	case schema.XIntOrString: // a resource.Quantity or an intstr.IntOrString
+		values = []any{int64(1), "1Ti", "50%"}
+
+	case schema.Format == "date-time", schema.Format == "byte":
+		values = []any{new(filler).scalar(schema)}
+
+	default: // a string, which may hold a metav1.Duration or a number
+		const oneYear = "8760h"
+		values = []any{"1s", oneYear, "1"}
+	}
+	return values
+}
+
+// withinBounds returns number, or else the minimum or maximum of schema that it exceeds.
+func withinBounds(number float64, schema *apiextensionsv1.JSONSchemaProps) float64 {
+	if schema.Minimum != nil {
+		number = max(number, *schema.Minimum)
+	}
+	if schema.Maximum != nil {
+		number = min(number, *schema.Maximum)
+	}
+	return number
+}
