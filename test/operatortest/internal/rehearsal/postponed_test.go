@@ -53,8 +53,8 @@ func TestOnlyAPrerequisiteWaitsForTheConversion(t *testing.T) {
 	expect.ErrorIs(t, "get the prerequisite", rehearsal.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note), nil)
 }
 
-// convertedNoteCRD returns a CRD that stores v1 and also serves v1beta1. Its conversion webhook fails
-// unless isConverting is set.
+// convertedNoteCRD returns a CRD that stores v1 and also serves v1beta1. Its conversion webhook
+// fails unless isConverting is set.
 func convertedNoteCRD(t *testing.T, isConverting *atomic.Bool) string {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isConverting.Load() {
