@@ -30,7 +30,7 @@ const markersWithoutEffect = `
 // test fails, until its advice has been followed in every version.
 func TestMakeTestReportsMistakesInTypes(t *testing.T) {
 	if testing.Short() {
-		t.Skip("building a project and testing it four times takes minutes")
+		t.Skip("building a project and testing it six times takes minutes")
 	}
 	t.Parallel()
 
@@ -76,4 +76,39 @@ func TestMakeTestReportsMistakesInTypes(t *testing.T) {
 		t.Fatalf("make test with pointers in both versions: %v\n%s", err, output)
 	}
 	containsNone(t, output, "Go omits")
+	containsNone(t, output, "warning: in a Vault")
+
+	checkFieldOfTheStoredVersion(t, dir)
+}
+
+// vaultInV1 is a prerequisite that only the running operator can convert to the stored version.
+const vaultInV1 = `apiVersion: storage.example.com/v1
+kind: Vault
+metadata: {name: prerequisite}
+spec: {replicas: 1}
+`
+
+// checkFieldOfTheStoredVersion adds a field to the stored version v1alpha1, and lets the conversion
+// to v1 drop it. The generated test must fail, and a test that starts only from v1 must warn.
+func checkFieldOfTheStoredVersion(t *testing.T, dir string) {
+	write(t, filepath.Join(dir, "test/prerequisites/vault.yaml"), vaultInV1)
+	insertAfter(t, filepath.Join(dir, "api/v1alpha1/vault_types.go"), "VaultSpec struct {", "\nRegion string `json:\"region,omitempty\"`\n")
+	replaceIn(t, filepath.Join(dir, "api/v1/vault_conversion.go"),
+		"\nimport ", "\nimport \"example.com/vault/api/v1alpha1\"\nimport ",
+		"return copyFields(hub, obj)", "hub.(*v1alpha1.Vault).Spec.Region = \"\"\nreturn copyFields(hub, obj)")
+
+	output, err := makeTest(t, dir)
+	equal(t, "fails for a field of the stored version", err != nil, true)
+	contains(t, output, "a Vault loses data when converted from v1alpha1 to v1 and back", "spec.region is lost")
+	containsNone(t, output, "warning: in a Vault")
+
+	// Like the test that release 0.20 has generated, this one lacks the stored version in its scheme.
+	replaceIn(t, filepath.Join(dir, "test/e2e/vault_v1_test.go"),
+		", v1alpha1.AddToScheme", "",
+		"operator.CheckConversion(t, stored, mayBeLost...)", "_ = stored")
+	output, err = makeTest(t, dir)
+	if err != nil {
+		t.Fatalf("make test with a test that starts only from v1: %v\n%s", err, output)
+	}
+	contains(t, output, "warning: in a Vault, spec.region of v1alpha1 is lost when converted to v1 and back")
 }
