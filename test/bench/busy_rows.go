@@ -22,3 +22,13 @@ var busyTable = replayedTable{
 		{flag: "start", title: "start with predicate, map function and index, per pod"},
 	},
 }
+
+// appEventsTable has bursts of events of a custom resource, which is sent as JSON.
+var appEventsTable = replayedTable{
+	newReplay: newAppReplay,
+	units:     busyTable.units,
+	cases: []replayedCase{
+		{flag: "app events", title: "custom resource event, with predicate", remedy: packed},
+		{flag: "unstructured events", title: "unstructured event, with predicate", remedy: packed},
+	},
+}

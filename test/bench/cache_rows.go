@@ -7,11 +7,8 @@ import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
 // measureCache measures each way to store objects.
 func measureCache(b *bench) (results []result, err error) {
-	c, err := b.cluster(b.resources)
+	c, err := b.untouchedCluster()
 	if err != nil {
-		return nil, err
-	}
-	if err := c.reset(); err != nil {
 		return nil, err
 	}
 	type side struct {

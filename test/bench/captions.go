@@ -21,7 +21,8 @@ var captions = map[string]string{
 		"*Not packed* is the same program with the kind [stored decoded](cache.md#memory).",
 
 	"garbage collector": "Go collects garbage more often on a small heap. " +
-		"With `GOGC=400`, Wherry gives up some of the saved memory for CPU time. controller-runtime has Go's default in all rows.",
+		"With `GOGC=400`, Wherry gives up some of the saved memory for CPU time. controller-runtime has Go's default in all rows. " +
+		"The pod event of *Busy cache* is measured again here, in turns with `GOGC=400`, so its time differs between the tables.",
 
 	"few resources": "The operator of the first table, at a restart in a small cluster.",
 
@@ -40,4 +41,15 @@ var captions = map[string]string{
 	"build": "Compiling a plain manager with an empty build cache.",
 
 	"growth": "Here Wherry is compared with itself, at a tenth of the resources.",
+}
+
+const bundleCaption = "An operator with many large children copies one ConfigMap into each namespace, and then updates all copies. " +
+	"Wherry runs [`children.Apply`](children.md#children-in-other-namespaces), and controller-runtime hand-written code. " +
+	"Both have a new project's `GOMEMLIMIT` of 128 MB, and run once."
+
+// rowCaptions introduce the rows that have other columns than the rest of their table, by the name
+// of the row. Neighbours with the same caption share their columns.
+var rowCaptions = map[string]string{
+	bundleRow:         bundleCaption,
+	bundleSettingsRow: bundleCaption,
 }

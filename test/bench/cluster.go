@@ -16,7 +16,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
@@ -33,7 +36,16 @@ type cluster struct {
 	http       *http.Client
 	kubeconfig string
 	untouched  *envtest.Snapshot // before any operator ran
+	// stepTimeout is about ten times what the longest step needs.
+	stepTimeout time.Duration
 }
+
+// benchScheme has the kinds that the benchmark itself creates or replays.
+var benchScheme = func() *runtime.Scheme {
+	scheme := workload.Scheme()
+	utilruntime.Must(apiextensionsv1.AddToScheme(scheme))
+	return scheme
+}()
 
 // The field managers that the benchmark plays.
 const (
@@ -53,9 +65,52 @@ func (b *bench) cluster(apps int) (*cluster, error) {
 	}
 
 	fmt.Printf("... creating a cluster with %d resources\n", apps)
+	timeout := time.Minute + time.Duration(apps)*200*time.Millisecond
+	c, err := startCluster(filepath.Join(b.dir, fmt.Sprint("kubeconfig-", apps)), timeout)
+	if err != nil {
+		return nil, err
+	}
+	c.apps = apps
+	b.running = c
+
+	if err := c.forEach(apps, c.create); err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := c.stepContext()
+	defer cancel()
+	c.untouched, err = c.env.Snapshot(ctx)
+	return c, err
+}
+
+// untouchedCluster returns the cluster of the usual size, as it was before any operator ran.
+func (b *bench) untouchedCluster() (*cluster, error) {
+	c, err := b.cluster(b.resources)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.reset()
+}
+
+// inOwnCluster gives a row an empty cluster, so that its objects do not change the figures of other
+// rows. The shared cluster keeps running, because filling it again would take long.
+func inOwnCluster(measure func(*bench, *cluster) ([]result, error)) func(*bench) ([]result, error) {
+	return func(b *bench) ([]result, error) {
+		c, err := startCluster(filepath.Join(b.dir, "kubeconfig-own"), 5*time.Minute)
+		if err != nil {
+			return nil, err
+		}
+
+		results, err := measure(b, c)
+		return results, errors.Join(err, c.env.Stop())
+	}
+}
+
+// startCluster starts an API server that has only the CRD of App, and writes its kubeconfig.
+func startCluster(kubeconfig string, stepTimeout time.Duration) (*cluster, error) {
 	c := &cluster{
-		apps:       apps,
-		kubeconfig: filepath.Join(b.dir, fmt.Sprint("kubeconfig-", apps)),
+		kubeconfig:  kubeconfig,
+		stepTimeout: stepTimeout,
 		env: &envtest.Environment{
 			CRDDirectoryPaths:     []string{"internal/workload/crd.yaml"},
 			ErrorIfCRDPathMissing: true,
@@ -69,19 +124,11 @@ func (b *bench) cluster(apps int) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	b.running = c
 
 	if err := c.connect(config); err != nil {
-		return nil, err
+		return nil, errors.Join(err, c.env.Stop())
 	}
-	if err := c.forEach(apps, c.create); err != nil {
-		return nil, err
-	}
-
-	ctx, cancel := c.stepContext()
-	defer cancel()
-	c.untouched, err = c.env.Snapshot(ctx)
-	return c, err
+	return c, nil
 }
 
 // connect creates the benchmark's own clients, and the kubeconfig for the measured programs.
@@ -91,7 +138,7 @@ func (c *cluster) connect(config *rest.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	c.Client, err = client.New(config, client.Options{Scheme: workload.Scheme(), HTTPClient: c.http})
+	c.Client, err = client.New(config, client.Options{Scheme: benchScheme, HTTPClient: c.http})
 	if err != nil {
 		return err
 	}
@@ -107,10 +154,9 @@ func (b *bench) stopCluster() error {
 	return c.env.Stop()
 }
 
-// stepContext returns a context whose timeout is about ten times what the longest step needs.
+// stepContext returns a context that ends after c.stepTimeout.
 func (c *cluster) stepContext() (context.Context, context.CancelFunc) {
-	timeout := time.Minute + time.Duration(c.apps)*200*time.Millisecond
-	return context.WithTimeout(context.Background(), timeout)
+	return context.WithTimeout(context.Background(), c.stepTimeout)
 }
 
 // reset undoes all that operators and churn have done.

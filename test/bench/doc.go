@@ -9,6 +9,6 @@
 // The programs in the folder programs are written for controller-runtime. Each is built on both libraries, and the two run in turns on
 // the embedded API server, so that changes in the speed of the machine affect both. Run it in its own folder, on Linux.
 //
-// The rows "operator: CreateOrUpdate", "growth" and "build" take minutes, and run only if -only matches them. "growth" compares Wherry
-// with itself: ten times the resources against -resources.
+// Some rows run only if -only matches them. "More measurements" in README.md lists them. The row
+// "growth" compares Wherry with itself: ten times the resources against -resources.
 package main

@@ -32,6 +32,31 @@ func newHardReplay(c *cluster) (*replay, error) {
 	return r, errors.Join(r.setDashboards(), r.setPodsOnNodes(realPods.Items), r.setTenants(realApps.Items))
 }
 
+// newMarkedReplay has only pods. The first ones are on one node, and the last of those are also the
+// first that have the label workload.Marked.
+func newMarkedReplay(c *cluster) (*replay, error) {
+	const podsOnNode, markedPods = 2700, 1500
+	const firstMarked = podsOnNode - workload.MarkedOnNode
+
+	ctx, cancel := c.stepContext()
+	defer cancel()
+	realPods := &corev1.PodList{}
+	if err := c.List(ctx, realPods); err != nil {
+		return nil, err
+	}
+
+	pods := copiesOf(realPods.Items)
+	for i := range podsOnNode {
+		pods[i].Spec.NodeName = workload.NodeName(0) // the samples are on other nodes
+	}
+	for i := range markedPods {
+		pods[firstMarked+i].Labels[workload.Marked] = "true"
+	}
+
+	list, err := encodeProtobuf(&corev1.PodList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}, Items: pods})
+	return &replay{lists: map[string][]byte{"pods": list}}, err
+}
+
 // setDashboards replaces the ConfigMaps.
 func (r *replay) setDashboards() (err error) {
 	list := &corev1.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}

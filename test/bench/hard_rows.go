@@ -10,6 +10,7 @@ import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 const fewerCollections = "GOGC=400"
 
 var (
+	packed       = &remedy{title: "packed", args: []string{`-options={"DefaultPacked": true}`}}
 	notPacked    = &remedy{title: "not packed", args: []string{`-options={"DefaultPacked": false}`}}
 	collectsLess = &remedy{title: fewerCollections, env: []string{fewerCollections}}
 )
@@ -27,6 +28,25 @@ var hardTable = replayedTable{
 		{flag: "scrape", title: "scrape, with custom resources in 60 namespaces"},
 		{flag: "debug page", title: "pod event, with Owns and the debug page"},
 		{flag: "label", title: "List of 10 in 5,000 pods by a label"},
+	},
+}
+
+// lateHandlerTable has the price of packed CRDs.
+var lateHandlerTable = replayedTable{
+	newReplay: newCRDReplay,
+	units:     hardTable.units,
+	cases: []replayedCase{
+		{flag: "late handler", title: "handler that is added later, and gets every CRD", remedy: notPacked},
+	},
+}
+
+// fieldAndLabelTable has a List in which each of two indexes finds many pods, but both find few.
+var fieldAndLabelTable = replayedTable{
+	newReplay: newMarkedReplay,
+	units:     hardTable.units,
+	cases: []replayedCase{
+		{flag: "first by field and label", title: "first List of 10 in 5,000 pods by a field index and HasLabels"},
+		{flag: "field and label", title: "that List after each garbage collection"},
 	},
 }
 

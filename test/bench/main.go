@@ -47,7 +47,7 @@ func run(args []string) error {
 	from := flags.String("from", "", "measure nothing; take the results from this JSON `FILE`")
 	flags.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
 	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; "+
-		"CreateOrUpdate, build and growth need this. The rows are "+rowNames())
+		"some run only then, as README.md says. The rows are "+rowNames())
 	var b bench
 	flags.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
 	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the rows CreateOrUpdate and Apply take a third, and growth compares with ten times as many")

@@ -35,19 +35,20 @@ const (
 type replay struct {
 	lists       map[string][]byte // by resource
 	listsByPath map[string][]byte // for single namespaces; these take precedence
-	events      []byte            // the burst of pod events
-	release     chan struct{}     // lets the watch of the pods send the events
+	listsInJSON map[string][]byte // by resource, for clients that do not ask for protobuf
+	changing    string            // the resource that has events
+	events      []byte            // the burst of its events
+	release     chan struct{}     // lets its watch send the events
 }
 
 var (
-	replayScheme = workload.Scheme()
-	mediaTypes   = serializer.NewCodecFactory(replayScheme).SupportedMediaTypes()
-	protobuf, _  = runtime.SerializerInfoForMediaType(mediaTypes, runtime.ContentTypeProtobuf)
+	mediaTypes  = serializer.NewCodecFactory(benchScheme).SupportedMediaTypes()
+	protobuf, _ = runtime.SerializerInfoForMediaType(mediaTypes, runtime.ContentTypeProtobuf)
 )
 
 // encodeProtobuf sets the kind of obj, and encodes it as the API server would.
 func encodeProtobuf(obj runtime.Object) ([]byte, error) {
-	kinds, _, err := replayScheme.ObjectKinds(obj)
+	kinds, _, err := benchScheme.ObjectKinds(obj)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +71,7 @@ func newReplay(c *cluster) (*replay, error) {
 	}
 	pods := copiesOf(realPods.Items)
 
-	r := &replay{lists: map[string][]byte{}, release: make(chan struct{})}
+	r := &replay{lists: map[string][]byte{}, changing: "pods", release: make(chan struct{})}
 	for name, list := range builtInLists(pods, *node) {
 		if r.lists[name], err = encodeProtobuf(list); err != nil {
 			return nil, err
@@ -188,10 +189,7 @@ func newNode() *corev1.Node {
 // they mean that the measured program has ended, which is reported elsewhere.
 func (r *replay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	name, query := path.Base(req.URL.Path), req.URL.Query()
-	contentType := runtime.ContentTypeProtobuf
-	if name == "apps" {
-		contentType = runtime.ContentTypeJSON
-	}
+	list, contentType := r.listFor(req)
 	w.Header().Set("Content-Type", contentType)
 
 	switch {
@@ -203,11 +201,26 @@ func (r *replay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case query.Has("sendInitialEvents"):
 		http.Error(w, "lists are not streamed", http.StatusUnprocessableEntity)
 	case !query.Has("watch"):
-		_, _ = w.Write(r.listAt(req.URL.Path))
-	case name == "pods":
+		_, _ = w.Write(list)
+	case name == r.changing:
 		serveWatch(w, req, r.release, r.events)
 	default:
 		serveWatch(w, req, nil, nil) // the other kinds never change
+	}
+}
+
+// listFor returns the list that a request names, and the content type of that list and its watch.
+func (r *replay) listFor(req *http.Request) (list []byte, contentType string) {
+	name := path.Base(req.URL.Path)
+	wantsProtobuf := strings.HasPrefix(req.Header.Get("Accept"), runtime.ContentTypeProtobuf)
+
+	switch {
+	case name == "apps":
+		return r.listAt(req.URL.Path), runtime.ContentTypeJSON
+	case r.listsInJSON[name] != nil && !wantsProtobuf:
+		return r.listsInJSON[name], runtime.ContentTypeJSON
+	default:
+		return r.listAt(req.URL.Path), runtime.ContentTypeProtobuf
 	}
 }
 

@@ -59,9 +59,9 @@ func (t replayedTable) measure(b *bench) (results []result, err error) {
 // compared with the same runs of controller-runtime.
 func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result, error) {
 	args := []string{"-server", server, "-case", line.flag}
-	ours, theirs := &busyProgram{lib: compat, args: args}, &busyProgram{lib: upstream, args: args}
+	ours, theirs := &program{name: "busy", lib: compat, args: args}, &program{name: "busy", lib: upstream, args: args}
 	if line.packAllKinds {
-		ours.args = slices.Concat(args, []string{`-options={"DefaultPacked": true}`})
+		ours.args = slices.Concat(args, packed.args)
 	}
 
 	if line.remedy == nil {
@@ -71,7 +71,7 @@ func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result,
 		return compare(line.title, ours.runs, theirs.runs), nil
 	}
 
-	tuned := &busyProgram{lib: compat, args: slices.Concat(ours.args, line.remedy.args), env: line.remedy.env}
+	tuned := &program{name: "busy", lib: compat, args: slices.Concat(ours.args, line.remedy.args), env: line.remedy.env}
 	if err := runInTurns(b, c, ours, theirs, tuned); err != nil {
 		return nil, err
 	}
@@ -79,37 +79,4 @@ func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result,
 		compare(line.title, ours.runs, theirs.runs),
 		compare(line.title+": "+line.remedy.title, tuned.runs, theirs.runs),
 	), nil
-}
-
-// A busyProgram is one build and configuration of programs/busy, with its measurements.
-type busyProgram struct {
-	lib       library
-	args, env []string
-	runs      samples
-}
-
-// runInTurns runs each program once in a round, for up to three rounds.
-func runInTurns(b *bench, c *cluster, programs ...*busyProgram) error {
-	for range min(b.rounds, 3) {
-		for _, program := range programs {
-			if err := program.run(b, c); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// run adds one measurement to p.runs.
-func (p *busyProgram) run(b *bench, c *cluster) error {
-	path, err := b.build("busy", p.lib)
-	if err != nil {
-		return err
-	}
-
-	return c.runWithEnv(path, p.args, p.env, func(running process) error {
-		figures, err := running.report()
-		p.runs = append(p.runs, figures)
-		return err
-	})
 }

@@ -174,16 +174,25 @@ func table(results []result) string {
 			fmt.Fprintf(&b, "\n### %s%s\n\n%s\n", strings.ToUpper(title[:1]), title[1:], captions[title])
 		}
 
-		lines := runs(section, func(r result) string { return r.Name })
-		if len(lines[0]) <= maxFullColumns {
-			b.WriteString(grid(lines, fullHeading, fullCell))
-			continue
+		for _, part := range runs(section, func(r result) string { return rowCaptions[r.Row] }) {
+			if caption := rowCaptions[part[0].Row]; caption != "" {
+				fmt.Fprintf(&b, "\n%s\n", caption)
+			}
+			b.WriteString(gridsOf(part))
 		}
-		b.WriteString(grid(lines, ratioHeading, ratioCell))
-		figures := grid(lines, fullHeading, figuresCell)
-		fmt.Fprintf(&b, "\n<details>\n<summary>The figures behind these ratios</summary>\n%s\n</details>\n", figures)
 	}
 	return b.String()
+}
+
+// gridsOf returns the one or two Markdown tables for results whose lines have the same units.
+func gridsOf(results []result) string {
+	lines := runs(results, func(r result) string { return r.Name })
+	if len(lines[0]) <= maxFullColumns {
+		return grid(lines, fullHeading, fullCell)
+	}
+
+	const folded = "\n<details>\n<summary>The figures behind these ratios</summary>\n%s\n</details>\n"
+	return grid(lines, ratioHeading, ratioCell) + fmt.Sprintf(folded, grid(lines, fullHeading, figuresCell))
 }
 
 // tableOf returns the name of the table that shows a row.

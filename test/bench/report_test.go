@@ -78,6 +78,37 @@ func TestWideTableFoldsItsFigures(t *testing.T) {
 	}
 }
 
+// A row with other columns gets its own grid and caption, under the heading of its table.
+func TestRowWithOtherColumnsStandsApart(t *testing.T) {
+	results := []result{
+		{Row: "hard cases", Name: "List", Unit: probe.Call, Ours: 30, Theirs: 10, Ratio: 3},
+		{Row: "hard cases: late handler", Name: "handler", Unit: probe.Call, Ours: 40, Theirs: 10, Ratio: 4},
+		{Row: bundleRow, Name: "copies", Unit: probe.Peak, Ours: 150, Theirs: 100, Ratio: 1.5},
+	}
+	want := `
+### Hard cases
+
+` + captions["hard cases"] + `
+
+| | CPU, µs |
+|---|--:|
+| List | 30 / 10 = **3.00** |
+| handler | 40 / 10 = **4.00** |
+
+` + bundleCaption + `
+
+| | peak memory, MB |
+|---|--:|
+| copies | 150 / 100 = **1.50** |
+`
+
+	got := table(results)
+
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
 // Each table says what it measures, also one that is measured only on demand.
 func TestEachTableHasACaption(t *testing.T) {
 	for _, row := range rows() {

@@ -19,7 +19,7 @@ type row struct {
 	measure func(*bench) ([]result, error)
 	// formerly has earlier names, which -only still matches.
 	formerly []string
-	// onDemand rows take minutes. They only run if they are selected by name.
+	// onDemand rows take minutes, or answer a narrow question. They run only if they are selected.
 	onDemand bool
 }
 
@@ -28,7 +28,11 @@ func (r row) matches(pick *regexp.Regexp) bool {
 	return pick.MatchString(r.name) || slices.ContainsFunc(r.formerly, pick.MatchString)
 }
 
-const applyRow = "operator: Apply"
+const (
+	applyRow          = "operator: Apply"
+	bundleRow         = "hard cases: large children"
+	bundleSettingsRow = "hard cases: other settings for children"
+)
 
 // rows returns all rows. Neighbours with the same number of resources share a cluster.
 func rows() []row {
@@ -38,9 +42,17 @@ func rows() []row {
 		{name: "operator: hand-written, compares first", measure: comparesFirst.measure, formerly: []string{"operator: compares first"}},
 		{name: "operator: projects", measure: measureProjects, formerly: []string{"as taught"}},
 		{name: "cache", measure: measureCache},
+		{name: "cache: unstructured", measure: measureUnstructured},
+		{name: "cache: CRDs", measure: inOwnCluster(measureCRDs)},
+		{name: "cache: with a handler", measure: measureFillWithHandler, onDemand: true},
 		{name: "service", measure: measureService},
 		{name: "busy cache", measure: busyTable.measure},
+		{name: "busy cache: custom resources", measure: appEventsTable.measure},
 		{name: "hard cases", measure: hardTable.measure},
+		{name: "hard cases: late handler", measure: lateHandlerTable.measure},
+		{name: "hard cases: field and label", measure: fieldAndLabelTable.measure, onDemand: true},
+		{name: bundleRow, measure: inOwnCluster(measureBundle)},
+		{name: bundleSettingsRow, measure: inOwnCluster(measureBundleSettings), onDemand: true},
 		{name: "garbage collector", measure: collectorTable.measure},
 		{name: "few resources", measure: measureSmallCluster, formerly: []string{"project", "small cluster"}},
 		{name: "binary size", measure: measureSizes, formerly: []string{"weight"}},

@@ -10,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -40,6 +41,13 @@ type App struct {
 	metav1.ObjectMeta `json:"metadata"`
 	Spec              AppSpec   `json:"spec"`
 	Status            AppStatus `json:"status,omitzero"`
+}
+
+// UnstructuredApp returns an empty App as an unstructured object.
+func UnstructuredApp() *unstructured.Unstructured {
+	app := &unstructured.Unstructured{}
+	app.SetGroupVersionKind(GroupVersion.WithKind("App"))
+	return app
 }
 
 // AppSpec is what the user wants.

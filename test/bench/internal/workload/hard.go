@@ -22,7 +22,12 @@ const (
 	AppsPerTenant = 20
 	// PodsPerNode is the number of pods on a node. One of them is pending.
 	PodsPerNode = 50
+	// MarkedOnNode is the number of pods on node 0 that have the label Marked.
+	MarkedOnNode = 10
 )
+
+// Marked is a label that many pods have, but few on node 0.
+const Marked = "marked"
 
 // dashboardSize is the length of a dashboard's text.
 const dashboardSize = 200_000

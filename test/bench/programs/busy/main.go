@@ -14,6 +14,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
 	"k8s.io/client-go/rest"
@@ -56,6 +57,10 @@ func run(ctx context.Context) error {
 	switch *name {
 	case "debug page":
 		options.PprofBindAddress = "127.0.0.1:0"
+	case "late handler":
+		if err := apiextensionsv1.AddToScheme(options.Scheme); err != nil {
+			return err
+		}
 	case "scrape":
 		options.Cache.DefaultNamespaces = map[string]cache.Config{}
 		for i := range workload.Tenants {
@@ -69,17 +74,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 
-	var figures probe.Figures
-	switch *name {
-	case "owns", "debug page", "watches":
-		figures, err = measureEvents(ctx, mgr, *server, *name != "watches")
-	case "start":
-		figures, err = measureStart(ctx, mgr)
-	case "first list":
-		figures, err = measureFirstList(ctx, mgr)
-	default:
-		figures, err = measureReads(ctx, mgr, *name)
-	}
+	figures, err := measure(ctx, mgr, *server, *name)
 	if err != nil {
 		return err
 	}
@@ -91,6 +86,30 @@ func run(ctx context.Context) error {
 	figures[probe.Peak] = peak / 1e6
 	figures[probe.Heap] = probe.LiveHeap() / 1e6
 	return figures.Report()
+}
+
+// measure returns the cost for a value of -case.
+func measure(ctx context.Context, mgr ctrl.Manager, server, name string) (probe.Figures, error) {
+	switch name {
+	case "owns", "debug page", "watches":
+		return measureEvents(ctx, mgr, server, name != "watches")
+	case "app events":
+		return measureAppEvents(ctx, mgr, server, &workload.App{})
+	case "unstructured events":
+		return measureAppEvents(ctx, mgr, server, workload.UnstructuredApp())
+	case "late handler":
+		return measureLateHandler(ctx, mgr)
+	case "start":
+		return measureStart(ctx, mgr)
+	case "first list":
+		return measureFirstList(ctx, mgr)
+	case "first by field and label":
+		return measureFirstMarkedList(ctx, mgr)
+	case "field and label":
+		return measureOccasionalMarkedList(ctx, mgr)
+	default:
+		return measureReads(ctx, mgr, name)
+	}
 }
 
 // start starts a manager, which runs until the process ends.
@@ -115,7 +134,11 @@ func measureEvents(ctx context.Context, mgr ctrl.Manager, server string, owns bo
 	}
 	start(ctx, mgr)
 	w.awaitIdle()
+	return measureBurst(w, server, workload.Burst)
+}
 
+// measureBurst releases the server's events, and returns the cost of one.
+func measureBurst(w *watcher, server string, events float64) (probe.Figures, error) {
 	figures, err := probe.Cost(1, func(int) error {
 		resp, err := http.Post(server+workload.BurstPath, "", nil)
 		if err != nil {
@@ -125,7 +148,7 @@ func measureEvents(ctx context.Context, mgr ctrl.Manager, server string, owns bo
 		return resp.Body.Close()
 	})
 	for unit := range figures {
-		figures[unit] /= workload.Burst
+		figures[unit] /= events
 	}
 	return figures, err
 }

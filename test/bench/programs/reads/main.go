@@ -11,8 +11,11 @@ import (
 	"log"
 
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	toolscache "k8s.io/client-go/tools/cache"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -39,11 +42,22 @@ func run(ctx context.Context) error {
 		Metrics: metricsserver.Options{BindAddress: "0"},
 	}
 	apps := flag.Bool("apps", false, "read Apps instead of pods")
+	asUnstructured := flag.Bool("unstructured", false, "read Apps as unstructured objects instead of pods")
+	crds := flag.Bool("crds", false, "read CustomResourceDefinitions instead of pods")
+	withHandler := flag.Bool("handler", false, "fill the cache with an event handler")
 	strip := flag.Bool("strip", false, "drop managedFields")
 	flag.Func("options", "cache.Options as JSON", probe.Setter(&options.Cache))
 	flag.Parse()
 	if *strip {
 		options.Cache.DefaultTransform = cache.TransformStripManagedFields()
+	}
+	if *asUnstructured {
+		options.Client.Cache = &client.CacheOptions{Unstructured: true}
+	}
+	if *crds {
+		if err := apiextensionsv1.AddToScheme(options.Scheme); err != nil {
+			return err
+		}
 	}
 
 	ctrl.SetLogger(zap.New())
@@ -58,18 +72,54 @@ func run(ctx context.Context) error {
 	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Namespace{}); err != nil {
 		return err
 	}
-	if *apps {
-		return measure(ctx, mgr, &workload.App{}, func() client.ObjectList { return &workload.AppList{} })
+
+	var obj client.Object
+	var newList func() client.ObjectList
+	switch {
+	case *apps:
+		obj, newList = &workload.App{}, func() client.ObjectList { return &workload.AppList{} }
+	case *asUnstructured:
+		obj, newList = workload.UnstructuredApp(), newUnstructuredList
+	case *crds:
+		obj = &apiextensionsv1.CustomResourceDefinition{}
+		newList = func() client.ObjectList { return &apiextensionsv1.CustomResourceDefinitionList{} }
+	default:
+		obj, newList = &corev1.Pod{}, func() client.ObjectList { return &corev1.PodList{} }
 	}
-	return measure(ctx, mgr, &corev1.Pod{}, func() client.ObjectList { return &corev1.PodList{} })
+	return measure(ctx, mgr, obj, newList, *withHandler)
+}
+
+func newUnstructuredList() client.ObjectList {
+	list := &unstructured.UnstructuredList{}
+	list.SetGroupVersionKind(workload.GroupVersion.WithKind("AppList"))
+	return list
+}
+
+// fillWithHandler waits until the cache has synced the kind of obj, and a handler has got each
+// object. The handler is added before the first objects arrive, as that of a controller is.
+func fillWithHandler(ctx context.Context, mgr ctrl.Manager, obj client.Object) error {
+	informer, err := mgr.GetCache().GetInformer(ctx, obj, cache.BlockUntilSynced(false))
+	if err != nil {
+		return err
+	}
+
+	registration, err := informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: func(any) {}})
+	if err != nil {
+		return err
+	}
+	<-registration.HasSyncedChecker().Done()
+	return nil
 }
 
 // measure fills the cache with the kind of obj, and reads all objects with Get, with List, and
 // with Lists by label. It reports each cost divided by the number of objects.
-func measure(ctx context.Context, mgr ctrl.Manager, obj client.Object, newList func() client.ObjectList) error {
+func measure(ctx context.Context, mgr ctrl.Manager, obj client.Object, newList func() client.ObjectList, withHandler bool) error {
 	c := mgr.GetClient()
 	heapBefore := probe.LiveHeap()
 	fillTime, err := probe.Each(1, func(int) error {
+		if withHandler {
+			return fillWithHandler(ctx, mgr, obj)
+		}
 		_, err := mgr.GetCache().GetInformer(ctx, obj)
 		return err
 	})

@@ -1,0 +1,64 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/crds"
+	"github.com/wherry-dev/wherry/test/envtest"
+)
+
+// measureUnstructured measures a cache that holds the Apps as unstructured objects.
+func measureUnstructured(b *bench) ([]result, error) {
+	c, err := b.untouchedCluster()
+	if err != nil {
+		return nil, err
+	}
+	return measureBothWays(b, c, "unstructured custom resource", packed, "-unstructured")
+}
+
+// measureFillWithHandler measures a cache of Apps that also passes each App to an event handler.
+func measureFillWithHandler(b *bench) ([]result, error) {
+	c, err := b.untouchedCluster()
+	if err != nil {
+		return nil, err
+	}
+	return measureBothWays(b, c, "custom resource with a handler", packed, "-apps", "-handler")
+}
+
+// measureCRDs measures a cache of typed CustomResourceDefinitions.
+func measureCRDs(b *bench, c *cluster) ([]result, error) {
+	all := crds.All()
+	err := c.forEach(len(all), func(ctx context.Context, i int) error { return c.Create(ctx, all[i], user) })
+	if err != nil {
+		return nil, err
+	}
+
+	// Without this wait, the first run would also handle the events of the CRDs' status.
+	patience := envtest.CRDInstallOptions{MaxTime: c.stepTimeout, PollInterval: time.Second}
+	if err := envtest.WaitForCRDs(c.env.Config, all, patience); err != nil {
+		return nil, err
+	}
+
+	return measureBothWays(b, c, "CustomResourceDefinition", notPacked, "-crds")
+}
+
+// measureBothWays runs programs/reads with Wherry's default way to store a kind, and with the
+// other way. Both are compared with the same runs of controller-runtime.
+func measureBothWays(b *bench, c *cluster, title string, other *remedy, args ...string) ([]result, error) {
+	ours := &program{name: "reads", lib: compat, args: args}
+	theirs := &program{name: "reads", lib: upstream, args: args}
+	changed := &program{name: "reads", lib: compat, args: slices.Concat(args, other.args)}
+	if err := runInTurns(b, c, ours, theirs, changed); err != nil {
+		return nil, err
+	}
+
+	return slices.Concat(
+		compare(title, ours.runs, theirs.runs),
+		compare(title+", "+other.title, changed.runs, theirs.runs),
+	), nil
+}
