@@ -36,7 +36,7 @@ var lateHandlerTable = replayedTable{
 	newReplay: newCRDReplay,
 	units:     hardTable.units,
 	cases: []replayedCase{
-		{flag: "late handler", title: "handler that is added later, and gets every CRD", remedy: notPacked},
+		{flag: "late handler", title: "handler that is added later, and gets about 300 CRDs", remedy: notPacked},
 	},
 }
 

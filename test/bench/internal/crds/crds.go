@@ -6,6 +6,7 @@
 package crds
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"reflect"
@@ -20,42 +21,39 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// All returns a CRD for each of Kubernetes' own kinds in the version v1, with the fields and the
-// descriptions of that kind. Each call returns the same CRDs, in the order of their names.
+// domains end the names of the CRDs' API groups. With four, there are about 300 CRDs, as in a
+// cluster with a few large operators.
+var domains = []string{"a.example.com", "b.example.com", "c.example.com", "d.example.com"}
+
+// All returns a CRD in each domain for each of Kubernetes' own kinds in the version v1, with the
+// fields and the descriptions of that kind. Each call returns the same CRDs in the same order.
 func All() []*apiextensionsv1.CustomResourceDefinition {
-	types := map[string]reflect.Type{}
-	kinds := map[string]schema.GroupVersionKind{}
-	for gvk, goType := range clientgoscheme.Scheme.AllKnownTypes() {
-		_, hasMetadata := reflect.New(goType).Interface().(metav1.Object)
-		if gvk.Version == "v1" && hasMetadata {
-			name := pluralOf(gvk) + "." + groupOf(gvk)
-			types[name], kinds[name] = goType, gvk
-		}
-	}
+	types := clientgoscheme.Scheme.AllKnownTypes()
+	kinds := slices.SortedFunc(maps.Keys(types), func(a, b schema.GroupVersionKind) int {
+		return strings.Compare(a.String(), b.String())
+	})
 
 	var all []*apiextensionsv1.CustomResourceDefinition
-	for i, name := range slices.Sorted(maps.Keys(types)) {
-		all = append(all, newCRD(name, kinds[name], newDescriber(i).schemaOf(types[name])))
+	for _, gvk := range kinds {
+		_, hasMetadata := reflect.New(types[gvk]).Interface().(metav1.Object)
+		if gvk.Version != "v1" || !hasMetadata {
+			continue
+		}
+		for _, domain := range domains {
+			group := cmp.Or(strings.TrimSuffix(gvk.Group, ".k8s.io"), "core") + "." + domain
+			all = append(all, newCRD(group, gvk.Kind, newDescriber(len(all)).schemaOf(types[gvk])))
+		}
 	}
 	return all
 }
 
-func pluralOf(gvk schema.GroupVersionKind) string { return strings.ToLower(gvk.Kind) + "s" }
-
-// groupOf returns the API group of the CRD for a kind, such as batch.example.com.
-func groupOf(gvk schema.GroupVersionKind) string {
-	if gvk.Group == "" {
-		return "core.example.com"
-	}
-	return strings.TrimSuffix(gvk.Group, ".k8s.io") + ".example.com"
-}
-
-func newCRD(name string, gvk schema.GroupVersionKind, root apiextensionsv1.JSONSchemaProps) *apiextensionsv1.CustomResourceDefinition {
+func newCRD(group, kind string, root apiextensionsv1.JSONSchemaProps) *apiextensionsv1.CustomResourceDefinition {
+	plural := strings.ToLower(kind) + "s"
 	return &apiextensionsv1.CustomResourceDefinition{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{workload.Template: groupOf(gvk)}},
+		ObjectMeta: metav1.ObjectMeta{Name: plural + "." + group, Labels: map[string]string{workload.Template: group}},
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
-			Group: groupOf(gvk),
-			Names: apiextensionsv1.CustomResourceDefinitionNames{Kind: gvk.Kind, Plural: pluralOf(gvk)},
+			Group: group,
+			Names: apiextensionsv1.CustomResourceDefinitionNames{Kind: kind, Plural: plural},
 			Scope: apiextensionsv1.NamespaceScoped,
 			Versions: []apiextensionsv1.CustomResourceDefinitionVersion{{
 				Name:    "v1",

@@ -21,7 +21,6 @@ func TestSizesAreMixed(t *testing.T) {
 		sizes = append(sizes, len(encoded))
 	}
 	slices.Sort(sizes)
-	t.Logf("%d CRDs, with these bytes of JSON: %v", len(sizes), sizes)
 
 	if median := sizes[len(sizes)/2]; median > 30_000 {
 		t.Errorf("the median is %d bytes, want at most 30,000", median)
