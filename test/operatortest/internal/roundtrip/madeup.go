@@ -4,6 +4,7 @@
 package roundtrip
 
 import (
+	"regexp"
 	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -85,11 +86,25 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 	case schema.Format == "date-time", schema.Format == "byte":
 		values = []any{new(filler).scalar(schema)}
 
-	default: // a string, which may hold a metav1.Duration or a number
+	default: // a string, which may hold a metav1.Duration, a number or a quantity
 		const oneYear = "8760h"
-		values = []any{"1s", oneYear, "1"}
+		values = validFirst(schema.Pattern, "1s", oneYear, "1", "1Gi")
 	}
 	return values
+}
+
+// validFirst returns the texts, starting with those that match pattern. A conversion may trust the
+// pattern, and panic at any other text, as resource.MustParse does.
+func validFirst(pattern string, texts ...string) []any {
+	var valid, invalid []any
+	for _, text := range texts {
+		if matches, _ := regexp.MatchString(pattern, text); matches { // the API server has checked the pattern
+			valid = append(valid, text)
+		} else {
+			invalid = append(invalid, text)
+		}
+	}
+	return append(valid, invalid...)
 }
 
 // withinBounds returns number, or else the minimum or maximum of schema that it exceeds.

@@ -16,9 +16,10 @@ import (
 
 // otherSettings returns variants of b.start in which the field may apply, if it does not in b.start
 // itself. The first lacks the optional fields, one of which may be an alternative to the field.
-// Each of the others has another value for one Boolean or enum, such as "enabled" or "type".
+// The second has every feature enabled. Each of the others has another value for one Boolean or
+// enum, such as "enabled" or "type".
 func (b blankField) otherSettings() []*unstructured.Unstructured {
-	variants := []*unstructured.Unstructured{b.withoutOptionalFields()}
+	variants := []*unstructured.Unstructured{b.withoutOptionalFields(), b.withOtherBooleansTrue()}
 
 	fields := fieldsByPath(b.start.Object, b.trip.own)
 	for _, path := range slices.Sorted(maps.Keys(fields)) {
@@ -47,6 +48,19 @@ func (b blankField) withoutOptionalFields() *unstructured.Unstructured {
 		isOptional := !fields[0].required && fields[0].schema.Default == nil
 		if isOptional && !isWithin(b.path, path) {
 			setAll(fields, nil)
+		}
+	}
+	return object
+}
+
+// withOtherBooleansTrue returns a copy of b.start with true for each false, apart from that of b.
+func (b blankField) withOtherBooleansTrue() *unstructured.Unstructured {
+	object := b.start.DeepCopy()
+	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
+		for _, f := range fields {
+			if f.value() == false && path != b.path {
+				f.object[f.name] = true
+			}
 		}
 	}
 	return object
