@@ -96,7 +96,7 @@ func (b *bench) untouchedCluster() (*cluster, error) {
 // rows. The shared cluster keeps running, because filling it again would take long.
 func inOwnCluster(measure func(*bench, *cluster) ([]result, error)) func(*bench) ([]result, error) {
 	return func(b *bench) ([]result, error) {
-		c, err := startCluster(filepath.Join(b.dir, "kubeconfig-own"), 5*time.Minute)
+		c, err := startCluster(filepath.Join(b.dir, "kubeconfig-own"), 15*time.Minute)
 		if err != nil {
 			return nil, err
 		}
