@@ -26,7 +26,7 @@ func (p *project) printNextSteps(ctx context.Context, target origin.Origin) {
 	}
 
 	p.say("\nNot every operator needs less memory. To see whether yours does, read docs/memory.md in Wherry's repository.")
-	p.say("One test file runs the whole operator on a simulated cluster, with its own manifests and role.")
+	p.say("\nOne test file runs the whole operator on a simulated cluster, with its own manifests and role.")
 	p.say("See docs/test-migrated.md in Wherry's repository.")
 }
 

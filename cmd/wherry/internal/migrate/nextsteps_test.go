@@ -36,7 +36,7 @@ func TestNextSteps(t *testing.T) {
 			wantCount(t, output, "git submodule add", tc.wantWarnings)
 			lines := strings.Split(strings.TrimSpace(output), "\n")
 			wantContains(t, lines[len(lines)-1], "docs/test-migrated.md")
-			wantContains(t, lines[len(lines)-3], "docs/memory.md")
+			wantContains(t, lines[len(lines)-4], "docs/memory.md")
 		})
 	}
 }
