@@ -9,7 +9,7 @@ var captions = map[string]string{
 	"operator": "Each of 1,500 custom resources owns a Deployment, a Service and a ConfigMap, reads a Secret, " +
 		"and counts its two pods. A row names [the operator's code and the phase of its run](#terms-in-the-tables).",
 
-	"cache": "The memory and the CPU time for each object, in each [way to store it](cache.md#memory). " +
+	"cache": "The memory and the CPU time for each object, in each [way to store it](memory.md). " +
 		"`Get` reads all objects in turn, so packed ones must be decoded.",
 
 	"service": "A program that caches 3,000 pods, without a manager.",
@@ -18,7 +18,7 @@ var captions = map[string]string{
 		"A repeated `Get` reads the same object each time, so that object stays decoded.",
 
 	"hard cases": "The cost of one call or event in programs that are unlike the operator above, and the heap while they are busy. " +
-		"*Not packed* is the same program with the kind [stored decoded](cache.md#memory).",
+		"*Not packed* is the same program with the kind [stored decoded](memory.md).",
 
 	"garbage collector": "Go collects garbage more often on a small heap. " +
 		"With `GOGC=400`, Wherry gives up some of the saved memory for CPU time. controller-runtime has Go's default in all rows. " +
