@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 )
 
-// In these tests, the first renewal of the lease hangs for an hour. So the lease expires, but the
+// In these tests, the first renewal of the lease hangs. So the lease expires, but the
 // election cannot report that.
 
 // hangingLock ignores the context of a renewal, as a credential plugin does.
@@ -120,4 +121,76 @@ func TestLeaseThatExpiredDuringARenewalIsNotReleased(t *testing.T) {
 		expect.ErrorIs(t, "Start", err, leaderelection.ErrLost)
 		expect.Equal(t, "duration of Start, which is that of one renewal", time.Since(began), time.Hour)
 	})
+}
+
+// onceHangingLock lets only the first renewal hang, until five seconds after the lease has expired.
+type onceHangingLock struct {
+	leaderelection.Lock
+	hasHung *atomic.Bool
+}
+
+func (l onceHangingLock) Update(ctx context.Context, record leaderelection.Record) error {
+	if l.hasHung.Swap(true) {
+		return l.Lock.Update(ctx, record)
+	}
+	time.Sleep(lease.LeaseDuration + 5*time.Second)
+	return ctx.Err()
+}
+
+// If no runnable fails, a stop during a hanging renewal is an ordinary one. It waits for the runnables,
+// and releases the lease, so that a new process need not wait for it.
+func TestStopDuringAHangingRenewalIsOrdinary(t *testing.T) {
+	tests := map[string]struct{ stopAt time.Duration }{
+		"before the lease expires": {stopAt: time.Second},
+		"after the lease expires":  {stopAt: lease.LeaseDuration + time.Second},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			board := &fake.Board{}
+			mgr := lifecycleWithElection(t, onceHangingLock{board.Lock("a"), new(atomic.Bool)}, time.Minute)
+			var flushed atomic.Bool
+			mustAdd(t, mgr, returnsWhenCancelled(func(context.Context) error {
+				time.Sleep(2 * time.Second)
+				flushed.Store(true)
+				return nil
+			}))
+			run := startLifecycle(t, mgr)
+			time.Sleep(tc.stopAt)
+
+			run.cancel()
+
+			expect.ErrorIs(t, "Start", <-run.ended, nil)
+			expect.Equal(t, "the runnable has finished", flushed.Load(), true)
+			record, _ := board.Record()
+			expect.Equal(t, "holder of the lease", record.HolderIdentity, "")
+		})
+	}
+}
+
+// In an ordinary outage, a refused write can end the run just before the election reports the loss.
+// The error must have the reason in either order, so the test repeats that race.
+func TestLossKeepsItsReasonIfARunnableFailsFirst(t *testing.T) {
+	outage := errors.New("the server is down")
+	for run := range 50 {
+		runOnFakeClock(t, fmt.Sprint("run ", run), func(t *testing.T) {
+			lock := (&fake.Board{}).Lock("a")
+			mgr := lifecycleWithElection(t, lock, time.Minute)
+			mustAdd(t, mgr, RunnableFunc(func(ctx context.Context) error {
+				lock.Fail(outage)
+				for {
+					_, done, err := leaderelection.FromContext(ctx).Begin(ctx)
+					if err != nil {
+						return err
+					}
+					done()
+					time.Sleep(100 * time.Millisecond)
+				}
+			}))
+
+			err := mgr.run(t.Context())
+
+			expect.ErrorIs(t, "Start", err, leaderelection.ErrLost)
+			expect.ErrorIs(t, "Start", err, outage)
+		})
+	}
 }
