@@ -19,7 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 )
 
-// In these tests, the first renewal of the lease hangs. So the lease expires, but the
+// In most of these tests, the first renewal of the lease hangs. So the lease expires, but the
 // election cannot report that.
 
 // hangingLock ignores the context of a renewal, as a credential plugin does.
@@ -193,4 +193,19 @@ func TestLossKeepsItsReasonIfARunnableFailsFirst(t *testing.T) {
 			expect.ErrorIs(t, "Start", err, outage)
 		})
 	}
+}
+
+// A runnable can return the ErrLost of another election. The manager's own lease is then still valid.
+func TestLeaseIsReleasedAfterTheLossOfAnotherElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		board := &fake.Board{}
+		mgr := lifecycleWithElection(t, board.Lock("a"), time.Minute)
+		mustAdd(t, mgr, RunnableFunc(func(context.Context) error { return fmt.Errorf("inner manager: %w", leaderelection.ErrLost) }))
+
+		err := mgr.run(t.Context())
+
+		expect.Contains(t, "error of Start", fmt.Sprint(err), "inner manager")
+		record, _ := board.Record()
+		expect.Equal(t, "holder of the lease", record.HolderIdentity, "")
+	})
 }
