@@ -87,7 +87,7 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 		values = []any{new(filler).scalar(schema)}
 
 	default: // a string, which may hold a metav1.Duration, a number or a quantity
-		const oneYear = "8760h"
+		const oneYear = "8760h0m0s" // as a metav1.Duration writes it
 		values = validFirst(schema.Pattern, "1s", oneYear, "1", "1Gi")
 	}
 	return values
