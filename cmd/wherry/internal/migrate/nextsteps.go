@@ -25,9 +25,9 @@ func (p *project) printNextSteps(ctx context.Context, target origin.Origin) {
 		p.say("See docs/projects.md#share-a-project in Wherry's repository.")
 	}
 
-	p.say("\nNot every operator needs less memory. To see whether yours does, read docs/memory.md in Wherry's repository.")
 	p.say("\nOne test file runs the whole operator on a simulated cluster, with its own manifests and role.")
 	p.say("See docs/test-migrated.md in Wherry's repository.")
+	p.say("\nNot every operator needs less memory. To see whether yours does, read docs/memory.md in Wherry's repository.")
 }
 
 // goVersion returns the version in the go line of go.mod, or "" if there is no such line.

@@ -12,7 +12,7 @@ import (
 )
 
 // A migration says that others need the clone, unless they get it with the repository. Its last
-// lines always name the page on memory, and the test for the whole operator.
+// lines always name the test for the whole operator, and the page on memory.
 func TestNextSteps(t *testing.T) {
 	setUpProxy(t)
 	for _, tc := range []struct {
@@ -35,8 +35,8 @@ func TestNextSteps(t *testing.T) {
 			wantCount(t, output, "Your CI and your colleagues need that clone", tc.wantWarnings)
 			wantCount(t, output, "git submodule add", tc.wantWarnings)
 			lines := strings.Split(strings.TrimSpace(output), "\n")
-			wantContains(t, lines[len(lines)-1], "docs/test-migrated.md")
-			wantContains(t, lines[len(lines)-4], "docs/memory.md")
+			wantContains(t, lines[len(lines)-3], "docs/test-migrated.md")
+			wantContains(t, lines[len(lines)-1], "docs/memory.md")
 		})
 	}
 }
