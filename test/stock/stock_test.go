@@ -23,7 +23,7 @@ import (
 func readTestSources(t *testing.T, testDir fs.FS) map[string]string {
 	sources := map[string]string{}
 	for _, pattern := range []string{
-		"*/*_test.go", "integration/*/*_test.go", "integration/*/*/*_test.go", "bench/stock/*_test.go",
+		"*/*_test.go", "integration/*/*_test.go", "integration/*/*/*_test.go", "bench/stock/*_test.go", "bench/objects/*_test.go",
 	} {
 		files, err := fs.Glob(testDir, pattern)
 		harness.Must(t, err)
