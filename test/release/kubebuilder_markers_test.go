@@ -60,7 +60,7 @@ func TestScale(t *testing.T) {
 // tests. The kind Vault gets a field with a default, the scale subresource and a second version.
 func TestHabitsFromKubebuilder(t *testing.T) {
 	if testing.Short() {
-		t.Skip("building a project and testing it three times takes minutes")
+		t.Skip("building a project and testing it four times takes minutes")
 	}
 	t.Parallel()
 
@@ -83,18 +83,26 @@ func TestHabitsFromKubebuilder(t *testing.T) {
 		// The server adds port: 80, which the conversion test must not report as a change.
 		shell(t, e2eDir, "../../bin/e2e -test.run Conversion")
 	})
-	t.Run("a lost field is noticed", func(t *testing.T) {
-		// Generate the CRD while the field has another name. The conversion webhook then keeps the port,
-		// but the server drops it because the stored version's schema lacks it.
-		replaceIn(t, filepath.Join(dir, "config/samples/storage_v1_vault.yaml"), "replicas: 2", "port: 8080")
-		replaceIn(t, typesFile, `json:"port,`, `json:"other,`)
-		shell(t, dir, "make generate")
-		replaceIn(t, typesFile, `json:"other,`, `json:"port,`)
 
-		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "bin/e2e"), "-test.run", "Conversion")
-		cmd.Dir = e2eDir
-		output, _ := cmd.CombinedOutput() // the text tells how the test has ended
+	// Generate the CRD while the field has another tag. The conversion webhook then keeps the port,
+	// but the server drops it because the stored version's schema lacks it.
+	replaceIn(t, filepath.Join(dir, "config/samples/storage_v1_vault.yaml"), "replicas: 2", "port: 8080")
+	const portTag = `json:"port,omitempty"`
+	staleCRDs := []struct{ name, tag, want string }{
+		{name: "a lost field is noticed", tag: `json:"-"`, want: "sent map[port:8080], got "},
+		{name: "a renamed field is noticed", tag: `json:"other,omitempty"`, want: "spec.other is lost"},
+	}
+	for _, tc := range staleCRDs {
+		t.Run(tc.name, func(t *testing.T) {
+			replaceIn(t, typesFile, portTag, tc.tag)
+			shell(t, dir, "make generate")
+			replaceIn(t, typesFile, tc.tag, portTag)
 
-		contains(t, string(output), "--- FAIL: TestVaultConversion_v1", "sent map[port:8080], got ")
-	})
+			cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "bin/e2e"), "-test.run", "Conversion")
+			cmd.Dir = e2eDir
+			output, _ := cmd.CombinedOutput() // the text tells how the test has ended
+
+			contains(t, string(output), "--- FAIL: TestVaultConversion_v1", tc.want)
+		})
+	}
 }
