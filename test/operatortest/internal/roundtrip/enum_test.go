@@ -26,3 +26,14 @@ func TestEnumInAllOf(t *testing.T) {
 	expect.Equal(t, "filled value", object["mode"], any("b"))
 	expect.Equal(t, "values that may mean off", mode.valuesForOff(), []any{"a", "b"})
 }
+
+// A large number of an enum must not count as changed because of the way that it is formatted.
+func TestEnumOfLargeNumbers(t *testing.T) {
+	type sizes = plain[[]int32]
+	const fields = "a: {type: array, items: {type: integer, enum: [4096, 2097152]}}"
+
+	runCheckCases(t, []checkCase{
+		{name: "copied", fields: fields, conversion: convertSpecs(unchanged[sizes], unchanged[sizes])},
+		{name: "forgotten", fields: fields, conversion: forget[sizes, sizes](), want: aIsLost},
+	})
+}

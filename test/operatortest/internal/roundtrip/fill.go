@@ -4,7 +4,6 @@
 package roundtrip
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -93,14 +92,12 @@ func (f *filler) object(fields map[string]any, schema *apiextensionsv1.JSONSchem
 }
 
 // scalar generates a value of the type and format that schema asks for.
-func (f *filler) scalar(schema *apiextensionsv1.JSONSchemaProps) (value any) {
+func (f *filler) scalar(schema *apiextensionsv1.JSONSchemaProps) any {
 	f.count = f.count%59 + 1
 
 	switch allowed := enum.Values(schema); {
 	case len(allowed) > 0:
-		// This cannot fail, because Raw was read from JSON.
-		_ = json.Unmarshal(allowed[len(allowed)-1].Raw, &value)
-		return value
+		return decode(allowed[len(allowed)-1])
 	case schema.Type == "boolean":
 		return true
 	case schema.Type == "integer" || schema.Type == "number" || schema.XIntOrString:

@@ -74,9 +74,11 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 		values = []any{true}
 
 	case schema.Type == "integer", schema.Type == "number":
-		// There is a large number for each of int16, int32 and int64.
-		for _, number := range []float64{1, 1 << 14, 1 << 30, 1 << 50, -1} {
-			values = append(values, withinBounds(number, schema))
+		// There is a large number for each of int16, int32 and int64. An int32 has two, because it
+		// takes two results to tell a rounded number from a constant. The second comes late, because
+		// madeUpStructs takes only the first four values.
+		for _, number := range []float64{1, 1 << 14, 1 << 30, 1 << 50, 2e9, -1} {
+			values = append(values, asDecoded(withinBounds(number, schema)))
 		}
 		values = slices.Compact(values)
 
@@ -114,6 +116,15 @@ func withinBounds(number float64, schema *apiextensionsv1.JSONSchemaProps) float
 	}
 	if schema.Maximum != nil {
 		number = min(number, *schema.Maximum)
+	}
+	return number
+}
+
+// asDecoded returns number with the type that it has in a decoded object, so that it can be
+// compared with what a conversion returns.
+func asDecoded(number float64) any {
+	if whole := int64(number); float64(whole) == number {
+		return whole
 	}
 	return number
 }
