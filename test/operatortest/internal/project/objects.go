@@ -63,3 +63,25 @@ func (p *Project) CRDSpec(kind schema.GroupKind) apiextensionsv1.CustomResourceD
 	}
 	return apiextensionsv1.CustomResourceDefinitionSpec{}
 }
+
+// CRDConversion returns the conversion settings of the CRD for kind in the manifests, or the zero
+// value if there are none. It is much faster than [Project.CRDSpec], because it decodes no schema.
+func (p *Project) CRDConversion(kind schema.GroupKind) apiextensionsv1.CustomResourceConversion {
+	type crdWithoutSchemas struct {
+		Spec struct {
+			Group      string                                        `json:"group"`
+			Names      apiextensionsv1.CustomResourceDefinitionNames `json:"names"`
+			Conversion apiextensionsv1.CustomResourceConversion      `json:"conversion"`
+		} `json:"spec"`
+	}
+
+	for _, object := range p.Objects {
+		if object.GetKind() != CRDKind {
+			continue
+		}
+		if spec := As[crdWithoutSchemas](object).Spec; spec.Group == kind.Group && spec.Names.Kind == kind.Kind {
+			return spec.Conversion
+		}
+	}
+	return apiextensionsv1.CustomResourceConversion{}
+}

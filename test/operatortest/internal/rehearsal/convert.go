@@ -50,7 +50,7 @@ func (r *Rehearsal) ConversionFiles(kind schema.GroupKind) string {
 // error wraps a [roundtrip.Rejection].
 func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind().GroupKind()
-	hook := ptr.Deref(r.project.CRDSpec(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
+	hook := r.project.CRDConversion(kind).Webhook
 	if hook == nil || hook.ClientConfig == nil || hook.ClientConfig.Service == nil {
 		return nil, errors.New("the CRD has no conversion webhook: see config/crd/kustomization.yaml")
 	}
