@@ -47,7 +47,7 @@ func (r *Rehearsal) ConversionFiles(kind schema.GroupKind) string {
 
 // Convert converts object to another version by calling the operator's conversion webhook directly.
 // This bypasses the API server, so nothing is validated. If the webhook answers with a failure, the
-// error wraps a [roundtrip.Rejection].
+// error wraps a [roundtrip.Rejection]. For status 500, it wraps [roundtrip.ErrInternal].
 func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind().GroupKind()
 	hook := r.project.CRDConversion(kind).Webhook
@@ -105,6 +105,9 @@ func (r *Rehearsal) callWebhook(ctx context.Context, path string, review *apiext
 	}
 	defer func() { _ = response.Body.Close() }()
 
+	if response.StatusCode == http.StatusInternalServerError {
+		return fmt.Errorf("the operator returned %w for %s", roundtrip.ErrInternal, path)
+	}
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("the operator returned %s for %s", response.Status, path)
 	}

@@ -1,0 +1,74 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package roundtrip
+
+import (
+	"testing"
+)
+
+// A conversion may drop a field that has no effect with the values of the other fields. It has not
+// forgotten that field. Each case with a finding shows that a forgotten field is still noticed.
+
+// keepIf returns a conversion that clears the field "a" with drop, unless the field applies.
+func keepIf[Spec any](applies func(Spec) bool, drop func(*Spec)) conversion {
+	return convertSpecs(func(spec Spec) Spec {
+		if !applies(spec) {
+			drop(&spec)
+		}
+		return spec
+	}, unchanged)
+}
+
+func TestFieldMayDependOnAnEnum(t *testing.T) {
+	type storage struct {
+		Mode string `json:"mode"`
+	}
+	type volume struct {
+		Size    int32   `json:"a"`
+		Enabled bool    `json:"enabled"`
+		Target  string  `json:"target"`
+		Storage storage `json:"storage"`
+	}
+	// Fill chooses the last value of an enum.
+	const fields = integerField + ", enabled: {type: boolean}" +
+		", target: {type: string, enum: [Volume, S3]}" +
+		", storage: {type: object, properties: {mode: {type: string, enum: [Persistent, Ephemeral]}}}"
+	dropSize := func(spec *volume) { spec.Size = 0 }
+
+	isPersistent := func(spec volume) bool { return spec.Storage.Mode == "Persistent" }
+	isEnabledVolume := func(spec volume) bool { return spec.Enabled && spec.Target == "Volume" }
+	isEnabledAndPersistent := func(spec volume) bool { return spec.Enabled && isPersistent(spec) }
+	never := func(volume) bool { return false }
+
+	runCheckCases(t, []checkCase{
+		{name: "in another struct", fields: fields, conversion: keepIf(isPersistent, dropSize)},
+		{name: "and on a Boolean", fields: fields, conversion: keepIf(isEnabledVolume, dropSize)},
+		{name: "in another struct, and on a Boolean", fields: fields, conversion: keepIf(isEnabledAndPersistent, dropSize)},
+		{name: "forgotten", fields: fields, conversion: keepIf(never, dropSize), want: aIsLost},
+	})
+}
+
+func TestFieldMayDependOnANumber(t *testing.T) {
+	type retry struct {
+		Delay    int32 `json:"a"`
+		Attempts int32 `json:"attempts"`
+		Toggle   bool  `json:"toggle"`
+	}
+	const fields = integerField + ", attempts: {type: integer}, toggle: {type: boolean}"
+	dropDelay := func(spec *retry) { spec.Delay = 0 }
+
+	retries := func(spec retry) bool { return spec.Attempts > 0 }
+	retriesIfTrue := func(spec retry) bool { return retries(spec) && spec.Toggle }
+	retriesIfFalse := func(spec retry) bool { return retries(spec) && !spec.Toggle }
+	never := func(retry) bool { return false }
+	takeAttempts := func(spec *retry) { spec.Delay = spec.Attempts }
+
+	runCheckCases(t, []checkCase{
+		{name: "alone", fields: fields, conversion: keepIf(retries, dropDelay)},
+		{name: "and on true", fields: fields, conversion: keepIf(retriesIfTrue, dropDelay)},
+		{name: "and on false", fields: fields, conversion: keepIf(retriesIfFalse, dropDelay)},
+		{name: "forgotten", fields: fields, conversion: keepIf(never, dropDelay), want: aIsLost},
+		{name: "taken from that number", fields: fields, conversion: keepIf(never, takeAttempts), want: aIsLost},
+	})
+}
