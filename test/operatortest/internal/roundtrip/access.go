@@ -3,7 +3,12 @@
 
 package roundtrip
 
-import "errors"
+import (
+	"context"
+	"errors"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
 
 // value returns the field's JSON value, or nil if its object has none.
 func (f field) value() any {
@@ -31,4 +36,15 @@ func setAll(fields []field, value any) {
 func isRejection(err error) bool {
 	var rejection Rejection
 	return errors.As(err, &rejection)
+}
+
+// withInternalErrorAsRejection returns a converter that turns [ErrInternal] into a [Rejection].
+func withInternalErrorAsRejection(convert Converter) Converter {
+	return func(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
+		converted, err := convert(ctx, object, version)
+		if errors.Is(err, ErrInternal) {
+			return nil, Rejection(err.Error())
+		}
+		return converted, err
+	}
 }

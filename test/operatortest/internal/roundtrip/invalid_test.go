@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // A made-up value may be invalid. A conversion that is correct for valid objects must still pass.
@@ -33,31 +32,35 @@ func TestRuleOfTheFieldMayForbidTheValues(t *testing.T) {
 
 // The webhook answers with status 500 if it cannot encode the result, such as a division by zero.
 func TestResultThatCannotBeEncoded(t *testing.T) {
-	setUp := func(t *testing.T, sample string) (Check, *unstructured.Unstructured) {
-		test := checkCase{fields: booleanField, sample: sample, conversion: convertSpecs(unchanged[plain[bool]], unchanged)}
-		check, filled := test.setUp(t)
-		check.Convert = func(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
-			if a, _, _ := unstructured.NestedBool(object.Object, "spec", "a"); a {
-				return nil, fmt.Errorf("the operator returned %w", ErrInternal)
-			}
-			return test.conversion.convert(ctx, object, version)
-		}
-		return check, filled
+	isTrue := func(object *unstructured.Unstructured) bool {
+		a, _, _ := unstructured.NestedBool(object.Object, "spec", "a")
+		return a
 	}
+	isAnnotated := func(object *unstructured.Unstructured) bool { return len(object.GetAnnotations()) > 0 }
 
-	t.Run("passes for a made-up value", func(t *testing.T) {
-		check, filled := setUp(t, "a: false")
+	for _, c := range []struct {
+		name, sample string
+		fails        func(*unstructured.Unstructured) bool
+		wantErr      error
+	}{
+		{name: "a made-up value", sample: "a: false", fails: isTrue},
+		{name: "a value of the sample", sample: "a: true", fails: isTrue, wantErr: ErrInternal},
+		{name: "an annotation, which is always valid", fails: isAnnotated, wantErr: ErrInternal},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			copyAll := convertSpecs(unchanged[plain[bool]], unchanged)
+			check, filled := checkCase{fields: booleanField, sample: c.sample, conversion: copyAll}.setUp(t)
+			check.Convert = func(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
+				if c.fails(object) {
+					return nil, fmt.Errorf("the operator returned %w", ErrInternal)
+				}
+				return copyAll.convert(ctx, object, version)
+			}
 
-		got, err := check.Run(t.Context(), filled)
+			got, err := check.Run(t.Context(), filled)
 
-		harness.Must(t, err)
-		expect.Equal(t, "findings", got, Findings{})
-	})
-	t.Run("fails for the sample", func(t *testing.T) {
-		check, filled := setUp(t, "a: true")
-
-		_, err := check.Run(t.Context(), filled)
-
-		expect.ErrorIs(t, "error", err, ErrInternal)
-	})
+			expect.ErrorIs(t, "error", err, c.wantErr)
+			expect.Equal(t, "findings", got, Findings{})
+		})
+	}
 }

@@ -17,18 +17,19 @@ import (
 // otherSettings returns variants of b.start in which the field may apply, if it does not in b.start
 // itself. No variant occurs twice.
 func (b blankField) otherSettings() []*unstructured.Unstructured {
-	// An optional field may be an alternative to the field of b. A false or a 0 may disable the
-	// feature to which that field belongs.
+	// An optional field may be an alternative to the field of b. Or that field may need every
+	// feature enabled, or a certain value of one Boolean or enum, such as "paused" or "type".
 	enabled := b.withOtherBooleansTrue()
-	variants := []*unstructured.Unstructured{
-		b.withoutOptionalFields(), enabled, b.withOtherNumbersSet(b.start), b.withOtherNumbersSet(enabled),
-	}
+	variants := []*unstructured.Unstructured{b.withoutOptionalFields(), enabled}
+	variants = append(variants, b.withOneSettingChanged(b.start, b.mayDependOn)...)
 
-	// The field may need a certain value of one Boolean or enum, such as "paused" or "type". An
-	// enum may also matter only while the feature is enabled.
-	variants = append(variants, b.withOneSettingChanged(b.start, b.mayDependOnBoolean)...)
-	variants = append(variants, b.withOneSettingChanged(b.start, b.mayDependOnEnum)...)
-	variants = append(variants, b.withOneSettingChanged(enabled, b.mayDependOnEnum)...)
+	// Look further only before failing the test. For a warning, any value that comes back in the
+	// field counts, so one that was copied from another number would hide the loss.
+	if b.mustSurvive() {
+		variants = append(variants, b.withOtherNumbersSet(b.start), b.withOtherNumbersSet(enabled))
+		variants = append(variants, b.withOneSettingChanged(b.start, b.isNearbyEnum)...)
+		variants = append(variants, b.withOneSettingChanged(enabled, b.isNearbyEnum)...)
+	}
 
 	return withoutDuplicates(variants)
 }
@@ -94,32 +95,34 @@ func (b blankField) withOtherBooleansTrue() *unstructured.Unstructured {
 }
 
 // withOtherNumbersSet returns a copy of object in which each 0 is a small number, apart from that
-// of b.
+// of b and those of enums.
 func (b blankField) withOtherNumbersSet(object *unstructured.Unstructured) *unstructured.Unstructured {
+	const small = 2 // unlike 1, this is not tried for b, so a copy of it cannot pass for that value
+
 	object = object.DeepCopy()
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
 		for _, f := range fields {
-			if !f.isNumber() || !isZero(f.value()) || path == b.path {
-				continue
-			}
-			if values := madeUpElements(&f.schema, path, nil); len(values) > 0 {
-				f.object[f.name] = values[0]
+			if f.isNumber() && !f.isEnum() && isZero(f.value()) && path != b.path {
+				f.object[f.name] = asDecoded(withinBounds(small, &f.schema))
 			}
 		}
 	}
 	return object
 }
 
-// mayDependOnBoolean reports whether setting is a Boolean of a struct that encloses b.
-func (b blankField) mayDependOnBoolean(setting field) bool {
-	return setting.schema.Type == "boolean" && b.isInside(parentPath(setting.path))
+// mayDependOn reports whether setting is a Boolean or enum of a struct that encloses b.
+func (b blankField) mayDependOn(setting field) bool {
+	isSwitch := setting.schema.Type == "boolean" || setting.isEnum()
+	return isSwitch && b.isInside(parentPath(setting.path))
 }
 
-// mayDependOnEnum reports whether setting is an enum of a struct that encloses b, or of a struct
-// directly inside such a struct. For example, spec.size may depend on spec.storage.mode.
-func (b blankField) mayDependOnEnum(setting field) bool {
-	return len(enum.Values(&setting.schema)) > 0 && b.isInside(parentPath(parentPath(setting.path)))
+// isNearbyEnum reports whether setting is an enum of a struct that encloses b, or of a struct
+// directly inside such a struct. For example, spec.storage.mode is near spec.size.
+func (b blankField) isNearbyEnum(setting field) bool {
+	return setting.isEnum() && b.isInside(parentPath(parentPath(setting.path)))
 }
+
+func (f field) isEnum() bool { return len(enum.Values(&f.schema)) > 0 }
 
 // isInside reports whether the struct at path encloses b. The empty path is the whole object.
 func (b blankField) isInside(path string) bool {

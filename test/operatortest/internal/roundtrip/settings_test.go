@@ -72,3 +72,43 @@ func TestFieldMayDependOnANumber(t *testing.T) {
 		{name: "taken from that number", fields: fields, conversion: keepIf(never, takeAttempts), want: aIsLost},
 	})
 }
+
+// The check gives the other fields values. If one of those comes back in the field, or causes a
+// default there, the field's own value is still lost.
+func TestOtherValuesDoNotHideALoss(t *testing.T) {
+	type limits struct {
+		Max int32 `json:"a"`
+		Min int32 `json:"min"`
+	}
+	type minOnly struct {
+		Min int32 `json:"min"`
+	}
+	const minField = "min: {type: integer, minimum: 0}"
+	const fields = "a: {type: integer, minimum: 0}, " + minField
+	const withOwnRule = "a: {type: integer, x-kubernetes-validations: [{rule: 'self != 7'}]}, " + minField
+
+	takeMin := func(spec limits) limits { return limits{Max: spec.Min, Min: spec.Min} }
+	validateAndTakeMin := func(spec limits) limits {
+		if spec.Max < spec.Min {
+			panic("the maximum is below the minimum")
+		}
+		return takeMin(spec)
+	}
+	addMax := func(spec minOnly) limits { return limits{Max: spec.Min, Min: spec.Min} }
+	dropMax := func(spec limits) minOnly { return minOnly{Min: spec.Min} }
+
+	runCheckCases(t, []checkCase{
+		{name: "validated", fields: fields, conversion: convertSpecs(validateAndTakeMin, unchanged), want: aIsLost},
+		{name: "under its own rule", fields: withOwnRule, conversion: convertSpecs(takeMin, unchanged), want: aIsSuspect},
+		{
+			name: "under a rule about both fields", fields: fields, rule: "self.min <= self.a",
+			conversion: convertSpecs(takeMin, unchanged),
+			want:       aIsSuspect,
+		},
+		{
+			name: "only in the stored version", fields: minField, otherFields: fields,
+			conversion: convertSpecs(addMax, dropMax),
+			want:       storedAIsLost,
+		},
+	})
+}
