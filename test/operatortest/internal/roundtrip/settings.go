@@ -15,22 +15,23 @@ import (
 )
 
 // otherSettings returns variants of b.start in which the field may apply, if it does not in b.start
-// itself. No variant occurs twice.
+// itself. The first lacks the optional fields, one of which may be an alternative to the field.
+// The second has every feature enabled. Each of the others has another value for one Boolean or
+// enum, such as "enabled" or "type".
 func (b blankField) otherSettings() []*unstructured.Unstructured {
-	// An optional field may be an alternative to the field of b. Or that field may need every
-	// feature enabled, or a certain value of one Boolean or enum, such as "paused" or "type".
-	enabled := b.withOtherBooleansTrue()
-	variants := []*unstructured.Unstructured{b.withoutOptionalFields(), enabled}
-	variants = append(variants, b.withOneSettingChanged(b.start, b.mayDependOn)...)
+	variants := []*unstructured.Unstructured{b.withoutOptionalFields(), b.withOtherBooleansTrue()}
+	return append(variants, b.withOneSettingChanged(b.start, b.mayDependOn)...)
+}
 
-	// Look further only before failing the test. For a warning, any value that comes back in the
-	// field counts, so one that was copied from another number would hide the loss.
-	if b.mustSurvive() {
-		variants = append(variants, b.withOtherNumbersSet(b.start), b.withOtherNumbersSet(enabled))
-		variants = append(variants, b.withOneSettingChanged(b.start, b.isNearbyEnum)...)
-		variants = append(variants, b.withOneSettingChanged(enabled, b.isNearbyEnum)...)
+// rareSettings is like otherSettings, for conditions that fewer conversions have: another number
+// must be set, or an enum of another struct must have a certain value. A number or an enum may also
+// matter only while a feature is enabled.
+func (b blankField) rareSettings() []*unstructured.Unstructured {
+	var variants []*unstructured.Unstructured
+	for _, object := range []*unstructured.Unstructured{b.start, b.withOtherBooleansTrue()} {
+		variants = append(variants, b.withOtherNumbersSet(object))
+		variants = append(variants, b.withOneSettingChanged(object, b.isNearbyEnum)...)
 	}
-
 	return withoutDuplicates(variants)
 }
 
@@ -97,7 +98,7 @@ func (b blankField) withOtherBooleansTrue() *unstructured.Unstructured {
 // withOtherNumbersSet returns a copy of object in which each 0 is a small number, apart from that
 // of b and those of enums.
 func (b blankField) withOtherNumbersSet(object *unstructured.Unstructured) *unstructured.Unstructured {
-	const small = 2 // unlike 1, this is not tried for b, so a copy of it cannot pass for that value
+	const small = 2 // not 1, which is tried for the field of b
 
 	object = object.DeepCopy()
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {

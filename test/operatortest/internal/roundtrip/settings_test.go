@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A conversion may drop a field that has no effect with the values of the other fields. It has not
-// forgotten that field. Each case with a finding shows that a forgotten field is still noticed.
+// A conversion may drop a field that has no effect with the values of the other fields. A slip in
+// a condition looks the same, so the check must warn. A forgotten field must still fail the test.
 
 // keepIf returns a conversion that clears the field "a" with drop, unless the field applies.
 func keepIf[Spec any](applies func(Spec) bool, drop func(*Spec)) conversion {
@@ -42,9 +42,9 @@ func TestFieldMayDependOnAnEnum(t *testing.T) {
 	never := func(volume) bool { return false }
 
 	runCheckCases(t, []checkCase{
-		{name: "in another struct", fields: fields, conversion: keepIf(isPersistent, dropSize)},
-		{name: "and on a Boolean", fields: fields, conversion: keepIf(isEnabledVolume, dropSize)},
-		{name: "in another struct, and on a Boolean", fields: fields, conversion: keepIf(isEnabledAndPersistent, dropSize)},
+		{name: "in another struct", fields: fields, conversion: keepIf(isPersistent, dropSize), want: aIsSuspect},
+		{name: "and on a Boolean", fields: fields, conversion: keepIf(isEnabledVolume, dropSize), want: aIsSuspect},
+		{name: "in another struct, and on a Boolean", fields: fields, conversion: keepIf(isEnabledAndPersistent, dropSize), want: aIsSuspect},
 		{name: "forgotten", fields: fields, conversion: keepIf(never, dropSize), want: aIsLost},
 	})
 }
@@ -65,16 +65,16 @@ func TestFieldMayDependOnANumber(t *testing.T) {
 	takeAttempts := func(spec *retry) { spec.Delay = spec.Attempts }
 
 	runCheckCases(t, []checkCase{
-		{name: "alone", fields: fields, conversion: keepIf(retries, dropDelay)},
-		{name: "and on true", fields: fields, conversion: keepIf(retriesIfTrue, dropDelay)},
-		{name: "and on false", fields: fields, conversion: keepIf(retriesIfFalse, dropDelay)},
+		{name: "alone", fields: fields, conversion: keepIf(retries, dropDelay), want: aIsSuspect},
+		{name: "and on true", fields: fields, conversion: keepIf(retriesIfTrue, dropDelay), want: aIsSuspect},
+		{name: "and on false", fields: fields, conversion: keepIf(retriesIfFalse, dropDelay), want: aIsSuspect},
 		{name: "forgotten", fields: fields, conversion: keepIf(never, dropDelay), want: aIsLost},
 		{name: "taken from that number", fields: fields, conversion: keepIf(never, takeAttempts), want: aIsLost},
 	})
 }
 
-// The check gives the other fields values. If one of those comes back in the field, or causes a
-// default there, the field's own value is still lost.
+// The check gives the other fields values. If one of those comes back in the field, the field's own
+// value is still lost.
 func TestOtherValuesDoNotHideALoss(t *testing.T) {
 	type limits struct {
 		Max int32 `json:"a"`
@@ -94,11 +94,18 @@ func TestOtherValuesDoNotHideALoss(t *testing.T) {
 		}
 		return takeMin(spec)
 	}
+	takeMinIfSet := func(spec limits) limits {
+		if spec.Max == 0 {
+			return spec
+		}
+		return takeMin(spec)
+	}
 	addMax := func(spec minOnly) limits { return limits{Max: spec.Min, Min: spec.Min} }
 	dropMax := func(spec limits) minOnly { return minOnly{Min: spec.Min} }
 
 	runCheckCases(t, []checkCase{
 		{name: "validated", fields: fields, conversion: convertSpecs(validateAndTakeMin, unchanged), want: aIsLost},
+		{name: "only if the field is set", fields: fields, conversion: convertSpecs(takeMinIfSet, unchanged), want: aIsSuspect},
 		{name: "under its own rule", fields: withOwnRule, conversion: convertSpecs(takeMin, unchanged), want: aIsSuspect},
 		{
 			name: "under a rule about both fields", fields: fields, rule: "self.min <= self.a",
