@@ -114,13 +114,13 @@ func (b blankField) withOtherNumbersSet(object *unstructured.Unstructured) *unst
 // mayDependOn reports whether setting is a Boolean or enum of a struct that encloses b.
 func (b blankField) mayDependOn(setting field) bool {
 	isSwitch := setting.schema.Type == "boolean" || setting.isEnum()
-	return isSwitch && b.isInside(parentPath(setting.path))
+	return isSwitch && b.isInside(setting.structPath())
 }
 
 // isNearbyEnum reports whether setting is an enum of a struct that encloses b, or of a struct
 // directly inside such a struct. For example, spec.storage.mode is near spec.size.
 func (b blankField) isNearbyEnum(setting field) bool {
-	return setting.isEnum() && b.isInside(parentPath(parentPath(setting.path)))
+	return setting.isEnum() && b.isInside(parentPath(setting.structPath()))
 }
 
 func (f field) isEnum() bool { return len(enum.Values(&f.schema)) > 0 }
@@ -128,6 +128,11 @@ func (f field) isEnum() bool { return len(enum.Values(&f.schema)) > 0 }
 // isInside reports whether the struct at path encloses b. The empty path is the whole object.
 func (b blankField) isInside(path string) bool {
 	return path == "" || isWithin(b.path, path)
+}
+
+// structPath returns the path of the struct that has the field, whose own name may contain dots.
+func (f field) structPath() string {
+	return strings.TrimSuffix(strings.TrimSuffix(f.path, f.name), ".")
 }
 
 // parentPath returns path without its last name.

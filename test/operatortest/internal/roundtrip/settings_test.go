@@ -119,3 +119,38 @@ func TestOtherValuesDoNotHideALoss(t *testing.T) {
 		},
 	})
 }
+
+// The dot is part of the name, so the Boolean is in the same struct as the field.
+func TestNameOfASettingMayHaveADot(t *testing.T) {
+	type server struct {
+		Port int32 `json:"a"`
+		Off  bool  `json:"tls.off"`
+	}
+	isOn := func(spec server) bool { return !spec.Off }
+	dropPort := func(spec *server) { spec.Port = 0 }
+
+	runCheckCases(t, []checkCase{{
+		name: "Boolean", fields: integerField + ", tls.off: {type: boolean}", sample: "tls.off: true",
+		conversion: keepIf(isOn, dropPort),
+	}})
+}
+
+// The check makes up small numbers for the other fields. Their rejection excuses no loss.
+func TestValidatedNumberDoesNotExcuseAForgottenField(t *testing.T) {
+	type server struct {
+		Timeout int32 `json:"a"`
+		Port    int32 `json:"port"`
+	}
+	validateAndForget := func(spec server) server {
+		if spec.Port != 0 && spec.Port < 1024 {
+			panic("the port is privileged")
+		}
+		return server{Port: spec.Port}
+	}
+
+	runCheckCases(t, []checkCase{{
+		name: "port", fields: integerField + ", port: {type: integer}",
+		conversion: convertSpecs(validateAndForget, unchanged),
+		want:       aIsLost,
+	}})
+}
