@@ -129,8 +129,9 @@ func TestNameOfASettingMayHaveADot(t *testing.T) {
 	isOn := func(spec server) bool { return !spec.Off }
 	dropPort := func(spec *server) { spec.Port = 0 }
 
+	// Without the default, the check would also try the object without the Boolean.
 	runCheckCases(t, []checkCase{{
-		name: "Boolean", fields: integerField + ", tls.off: {type: boolean}", sample: "tls.off: true",
+		name: "Boolean", fields: integerField + ", tls.off: {type: boolean, default: true}", sample: "tls.off: true",
 		conversion: keepIf(isOn, dropPort),
 	}})
 }
