@@ -129,7 +129,7 @@ var table = []group{
 const earlyRelease = "71265eb"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "016a589"
+const lastRelease = "97ed50f"
 
 // slowest are the packages that start first, so that none of them runs alone at the end. "." is the
 // whole root module.
