@@ -21,7 +21,8 @@ import (
 )
 
 // SyncServer adds the scale subresource, spec.suspend and an optional ServiceMonitor to
-// SyncInStages. It needs children.go and stages.go.
+// SyncInStages. It needs children.go and stages.go. Apply any other child, such as a PVC, below the
+// check of spec.suspend, or the operator will recreate it while somebody is replacing it by hand.
 func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 	stored, err := r.reportScale(ctx, site)
 	if err != nil {
@@ -40,9 +41,9 @@ func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (c
 	return result, errors.Join(err, r.applyMonitor(ctx, site))
 }
 
-// reportScale sets what the scale subresource shows. It reads the stored Deployment, because
-// ApplyStages does not fill the children of a stage that waits. It returns that Deployment, or nil
-// if the Site has none.
+// reportScale fills in the status fields that the scale subresource shows. It reads the stored
+// Deployment, because ApplyStages does not populate the children of a waiting stage. It returns
+// that Deployment, or nil if the Site has none.
 func (r *SiteReconciler) reportScale(
 	ctx context.Context, site *v1alpha1.Site,
 ) (*appsv1.Deployment, error) {
@@ -64,8 +65,8 @@ func (r *SiteReconciler) reportScale(
 	return stored, nil
 }
 
-// scale changes nothing but the replicas, so the old pods can be scaled while the new image waits
-// for its Job. The Site's spec.replicas needs a default.
+// scale patches only the replica count, so that the old pods can be scaled while the new image is
+// waiting for its migration. The Site's spec.replicas must have a default.
 func (r *SiteReconciler) scale(ctx context.Context, stored, desired *appsv1.Deployment) error {
 	if stored == nil || *stored.Spec.Replicas == *desired.Spec.Replicas {
 		return nil
@@ -79,6 +80,7 @@ func (r *SiteReconciler) scale(ctx context.Context, stored, desired *appsv1.Depl
 
 // +kubebuilder:rbac:groups=monitoring.coreos.com,resources=servicemonitors,verbs=get;list;watch;create;patch;delete
 
+// applyMonitor applies a ServiceMonitor if the cluster has its CRD.
 func (r *SiteReconciler) applyMonitor(ctx context.Context, site *v1alpha1.Site) error {
 	list := &unstructured.UnstructuredList{}
 	kind := schema.FromAPIVersionAndKind("monitoring.coreos.com/v1", "ServiceMonitorList")

@@ -43,8 +43,8 @@ var siteStorage = []child{
 // In manifests, $name is the object's name, and $marker a secret value that must not leak. $long is
 // 64 characters, one more than a label value allows.
 var guideRows = []row{
-	childrenRow, stagesRow, serverRow, dataRow, lastBackupRow, statusRow, referencesRow,
-	finalizersRow, outsideRow, labellerRow, tutorialRow,
+	childrenRow, stagesRow, serverRow, dataRow, lastBackupRow, statefulRow, statusRow,
+	referencesRow, finalizersRow, outsideRow, labellerRow, tutorialRow,
 }
 
 // The basic reconciler runs a Deployment and a Service for each Site.
@@ -125,6 +125,35 @@ var lastBackupRow = row{
 	afterUsual: testsBySituation{
 		// The deletion only ends if the namespace also accepts the pod of the backup.
 		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
+	},
+}
+
+// StatefulReconciler combines the storage, the migration and the last backup.
+var statefulRow = row{
+	name:    "stateful",
+	sources: []string{"examples/guides/stateful.go"},
+	setUp: func(_ *fixture, mgr ctrl.Manager) error {
+		r := &guides.StatefulReconciler{Client: mgr.GetClient()}
+		return r.SetupWithManager(mgr)
+	},
+
+	prerequisites: []string{loginSecret},
+	object:        site,
+	children: append([]child{
+		{kind: "Job", prefix: "$name-migrate", keepsEdits: true},
+		{kind: "Deployment", prefix: "$name"},
+		{kind: "Service", prefix: "$name"},
+	}, siteStorage...),
+
+	malformed: []string{
+		siteWithLongName,
+		`{kind: Site, metadata: {name: bad-secret}, spec: {image: example.com/blog, secretName: a/b}}`, // not a valid name
+	},
+	afterUsual: testsBySituation{
+		// The deletion only ends if the namespace also accepts the pod of the backup.
+		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
+		// The restored Site must recognize the restored PVC as its own.
+		restore: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
 	},
 }
 
