@@ -29,7 +29,7 @@ func addWebhookCommand() *cobra.Command {
 
 	addGroupFlag(cmd, &webhook.Group)
 	cmd.Flags().StringVar(&webhook.Package, "package", "",
-		"import `path` of the kind's Go type if it is in another module, optionally with @VERSION")
+		"import `path` of the kind's Go type if it is in another module or is a built-in alpha or beta kind, optionally with @VERSION")
 	cmd.Flags().StringVar(&webhook.Plural, "plural", "", "with --package: "+pluralUsage)
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
 	return cmd
