@@ -271,6 +271,32 @@ func TestUpgradeOfWorkspace(t *testing.T) {
 	wantBuiltFrom(t, other, "clone")
 }
 
+// The user has to update the vendor directory of another module in the workspace. The reminder must
+// also appear if the upgrade first has to reconstruct the record of a migration.
+func TestUpgradeRemindsOfAnotherModulesVendor(t *testing.T) {
+	setUpProxy(t)
+	former, clone := newClone(t, "former"), newClone(t, "clone")
+	for name, hasRecord := range map[string]bool{"with go.mod.undo": true, "without go.mod.undo": false} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			operator := newOperator(t, filepath.Join(root, "operator"))
+			if hasRecord {
+				mustMigrate(t, former, operator)
+			} else {
+				migrateLikeFirstRelease(t, former.Checkout, operator)
+				runGo(t, operator, "mod tidy")
+			}
+			other := newLegacyProject(t, filepath.Join(root, "other"), former)
+			runGo(t, other, "mod vendor")
+			runGo(t, root, "work init operator other")
+
+			output := mustUpgrade(t, clone, operator, noVersion)
+
+			wantCount(t, output, "run `GOWORK=off go -C "+other+" mod vendor`", 1)
+		})
+	}
+}
+
 // A migration can still be undone after upgrades to a release, a clone and a commit.
 func TestUndoAfterUpgrade(t *testing.T) {
 	setUpProxyWithWherry(t)
