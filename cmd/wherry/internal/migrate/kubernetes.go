@@ -4,6 +4,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,6 +99,27 @@ func raiseKubernetes(mod *modfile.File, stagingVersion string) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// kubernetesVersions returns the version that a build uses of each Kubernetes module that mod
+// requires, by module path. It leaves out a module that is replaced by a fork or a directory.
+func kubernetesVersions(mod *modfile.File) map[string]string {
+	lines := directives(mod)
+	versions := map[string]string{}
+	for _, r := range mod.Require {
+		// A replacement of one version takes precedence over a replacement of all versions.
+		replacement := cmp.Or(lines["replace "+r.Mod.String()].Value, lines["replace "+r.Mod.Path].Value)
+		used := r.Mod
+		if replacement != "" {
+			used = splitModule(replacement)
+		}
+
+		isKubernetes := matchingVersion(r.Mod.Path, r.Mod.Version) != ""
+		if isKubernetes && used.Path == r.Mod.Path {
+			versions[used.Path] = used.Version
+		}
+	}
+	return versions
 }
 
 // replacementFindings returns a finding for each of the replacements that substitutes a fork or an

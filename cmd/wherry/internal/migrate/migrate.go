@@ -51,6 +51,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	}
 
 	moduleGo, workspaceGo := p.goVersion(), p.workspace.goVersion()
+	formerKubernetes := kubernetesVersions(p.mod)
 	if err := p.atomically(func() error { return p.migrate(ctx, to) }); err != nil {
 		p.printTodo(editsSince(runtimeVersion))
 		return err
@@ -60,6 +61,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, runtimeVersion)
 	p.printRaisedGo("go.mod", moduleGo, p.goVersion())
 	p.printRaisedGo("go.work", workspaceGo, p.workspace.goVersion())
+	p.printRaisedKubernetes(formerKubernetes, kubernetesVersions(p.mod))
 	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). This requires go.mod%s, go.sum%[2]s and %s.",
 		tool.Quote(p.dir), backupSuffix, recordFile)
 

@@ -6,7 +6,11 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"maps"
 	"path/filepath"
+	"slices"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
@@ -44,6 +48,21 @@ func (p *project) printRaisedGo(file, before, after string) {
 	if after != before {
 		p.say("The go line of %s is raised from %s to %s. Whoever builds the operator needs that version of Go.",
 			file, cmp.Or(before, "none"), after)
+	}
+}
+
+// printRaisedKubernetes tells the user if a Kubernetes module has a later version after the
+// migration than before, because that explains compiler errors that have nothing to do with Wherry.
+// The arguments are results of kubernetesVersions.
+func (p *project) printRaisedKubernetes(before, after map[string]string) {
+	// One module serves as the example, preferably client-go, which is the best known.
+	for _, path := range slices.Concat([]string{clientGo}, slices.Sorted(maps.Keys(before))) {
+		oldVersion, wasRequired := before[path]
+		if wasRequired && semver.Compare(after[path], oldVersion) > 0 {
+			p.say("The k8s.io modules in go.mod are raised, for example %s from %s to %s. "+
+				"You may have to update code and libraries that use what Kubernetes has changed since then.", path, oldVersion, after[path])
+			return
+		}
 	}
 }
 

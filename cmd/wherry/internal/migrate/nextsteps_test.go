@@ -56,3 +56,51 @@ func TestRaisedGoLineIsReported(t *testing.T) {
 	wantContains(t, first, "The go line of go.work is raised from 1.25.0 to 1.26.0.")
 	wantNotContains(t, second, "is raised")
 }
+
+// A migration says that it has raised the k8s.io modules, but only if a build now uses a later
+// version of one. Neither a second run nor an undo repeats that.
+func TestRaisedKubernetesIsReported(t *testing.T) {
+	const raised = "The k8s.io modules in go.mod are raised"
+	setUpProxy(t)
+	clone := newCheckout(t, t.TempDir())
+	tests := map[string]struct {
+		goCommands  []string // run in an operator that has client-go and component-helpers v0.36.0
+		wantExample string   // empty if nothing is raised
+	}{
+		"all are older": {wantExample: "k8s.io/client-go from v0.36.0 to v0.37.0"},
+		"client-go is current, but another is older": {
+			goCommands:  []string{"get k8s.io/client-go@v0.37.0"},
+			wantExample: "k8s.io/component-helpers from v0.36.0 to v0.37.0",
+		},
+		"only a replacement is older": {
+			goCommands:  []string{"get k8s.io/component-helpers@v0.37.0", "mod edit -replace k8s.io/client-go=k8s.io/client-go@v0.36.0"},
+			wantExample: "k8s.io/client-go from v0.36.0 to v0.37.0",
+		},
+		"all are current": {goCommands: []string{"get k8s.io/component-helpers@v0.37.0"}},
+		"all are replaced by current ones": {goCommands: []string{
+			"mod edit -replace k8s.io/client-go=k8s.io/client-go@v0.37.0",
+			"mod edit -replace k8s.io/component-helpers=k8s.io/component-helpers@v0.37.0",
+		}},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			dir := newOperator(t, t.TempDir())
+			for _, args := range tc.goCommands {
+				runGo(t, dir, args)
+			}
+
+			first := mustMigrate(t, clone, dir)
+			second := mustMigrate(t, clone, dir)
+			var undo strings.Builder
+			must(t, Undo(t.Context(), &undo, dir))
+
+			if tc.wantExample == "" {
+				wantNotContains(t, first, raised)
+			} else {
+				wantCount(t, first, raised+", for example "+tc.wantExample+". ", 1)
+			}
+			wantNotContains(t, second, raised)
+			wantNotContains(t, undo.String(), raised)
+		})
+	}
+}
