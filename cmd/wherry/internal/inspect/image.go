@@ -26,6 +26,12 @@ var (
 	// context.
 	copiesVendor = regexp.MustCompile(`^\s*(?i:COPY|ADD)\s+(--\S+\s+)*\[?"?(\./?|(\./)?vendor/?)"?[\s,]|` +
 		`--mount=(type=bind,)?target=[^\s,]+(,rw)?\s`)
+	// copiesGoMod matches a COPY or ADD that names go.mod, or a pattern such as go.*.
+	copiesGoMod = regexp.MustCompile(`^\s*(?i:COPY|ADD)\s.*\bgo\.(mod\b|\*)`)
+	// startsStage matches FROM. The groups are the image or earlier stage, and the new stage's name.
+	startsStage = regexp.MustCompile(`^\s*(?i:FROM)\s+(?:--\S+\s+)*(\S+)(?:\s+(?i:AS)\s+(\S+))?`)
+	// createsModule matches go mod init, unless it is in a comment. The group is the text before it.
+	createsModule = regexp.MustCompile(`^([^#]*?)\bgo mod init\b`)
 )
 
 // checkDockerfile inspects a Dockerfile of a project that uses a local checkout of Wherry. The
@@ -34,7 +40,7 @@ var (
 func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	var edits []string
 	firstGoPlace, vendorCopied := "", false
-	for place, instruction := range instructions(name, text) {
+	for place, instruction := range ownInstructions(name, text) {
 		modCommand, builds := readsModules.FindString(instruction), buildsGo.MatchString(instruction)
 		if firstGoPlace == "" && (modCommand != "" || builds) {
 			firstGoPlace = place
@@ -73,6 +79,52 @@ func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 			in.Findings = append(in.Findings, finding)
 		}
 	}
+}
+
+// ownInstructions is like instructions, but leaves out those that work on another module than the
+// project's. Such a module begins with go mod init. It lasts until a go.mod is copied, or else for
+// the rest of the stage and in the stages that are based on it.
+func ownInstructions(name string, text []byte) iter.Seq2[string, string] {
+	return func(yield func(place, instruction string) bool) {
+		stage := ""
+		inOtherModule := map[string]bool{} // by the name of the stage, in lowercase
+		for place, instruction := range instructions(name, text) {
+			if m := startsStage.FindStringSubmatch(strings.ToLower(instruction)); m != nil {
+				stage = m[2]
+				inOtherModule[stage] = inOtherModule[m[1]]
+			}
+			if copiesGoMod.MatchString(instruction) && !strings.Contains(instruction, "--from=") {
+				inOtherModule[stage] = false
+			}
+			if inOtherModule[stage] {
+				continue
+			}
+
+			if m := createsModule.FindStringSubmatch(instruction); m != nil {
+				inOtherModule[stage] = true
+				instruction = m[1]
+			}
+			if !yield(place, instruction) {
+				return
+			}
+		}
+	}
+}
+
+// buildsOnlyOtherModules reports whether a Dockerfile runs go mod init, and shows no sign of
+// building the project's module too.
+func buildsOnlyOtherModules(name string, text []byte) bool {
+	for _, instruction := range ownInstructions(name, text) {
+		if buildsGo.MatchString(instruction) || readsModules.MatchString(instruction) || copiesGoMod.MatchString(instruction) {
+			return false
+		}
+	}
+	for _, instruction := range instructions(name, text) {
+		if createsModule.MatchString(instruction) {
+			return true
+		}
+	}
+	return false
 }
 
 // instructions yields the place ("file:line") and text of each instruction in a Dockerfile. Lines

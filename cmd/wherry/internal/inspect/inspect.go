@@ -81,8 +81,9 @@ func Project(dir string, fromCheckout bool) (*Inspection, error) {
 			in.addToolchains(name, text)
 		case strings.Contains(d.Name(), "Dockerfile") || strings.Contains(d.Name(), "Containerfile"):
 			text, err = fs.ReadFile(files, name)
-			// The Go version of the image does not matter if it may download a newer one.
-			if !downloadsGo.Match(text) {
+			// The Go version of the image does not matter if it may download a newer one, or if it
+			// never sees the project's go.mod.
+			if !downloadsGo.Match(text) && !buildsOnlyOtherModules(name, text) {
 				in.addToolchains(name, text)
 			}
 			if fromCheckout {
