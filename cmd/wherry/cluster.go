@@ -78,7 +78,18 @@ an existing binary instead, or WHERRY_PREBUILT to download from a different loca
 			return nil
 		})
 	}
+	cmd.SetFlagErrorFunc(clusterFlagError)
 	return cmd
+}
+
+// clusterFlagError is like usageError, but also explains a flag that follows a command without --,
+// as in "wherry cluster kubectl get pods --namespace x".
+func clusterFlagError(cmd *cobra.Command, flagErr error) error {
+	err := usageError(cmd, flagErr)
+	if argsBeforeFlag := cmd.Flags().Args(); len(argsBeforeFlag) > 0 {
+		return fmt.Errorf("%w; put -- before the command %q, so that the flags after it are passed to it", err, argsBeforeFlag[0])
+	}
+	return err
 }
 
 // clusterLine returns a shell command line that starts the same cluster again.

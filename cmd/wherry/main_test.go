@@ -54,8 +54,18 @@ func TestCommandLineErrors(t *testing.T) {
 		{args: "add kind A --version", wantErr: "flag needs an argument: --version"},
 		{args: "migrate --version", wantErr: "unknown flag: --version"},
 		{args: "version --x", wantErr: "unknown flag: --x; see 'wherry version --help'"},
+		{
+			args:    "cluster kubectl get pods --namespace x",
+			wantErr: `unknown flag: --namespace; see 'wherry cluster --help'; put -- before the command "kubectl"`,
+		},
+		{args: "cluster --storage memory kubectl get pods -n x", wantErr: `put -- before the command "kubectl"`},
 		{args: "add kind --namespaced false A", wantErr: "--flag=false"},
 		{args: "new a --module a.io/a --group a.io --kind A --plural As", wantErr: "not a resource name"},
+
+		// Missing flags.
+		{args: "new a", wantErr: "such as github.com/you/backup, with --module"},
+		{args: "new a --module a.io/a --kind A", wantErr: "such as storage.example.com, with --group"},
+		{args: "new a --module a.io/a --group a.io", wantErr: "pass only --module, and otherwise add --kind"},
 
 		// Too few or too many arguments.
 		{args: "new", wantErr: "DIR is missing"},
@@ -85,6 +95,18 @@ func TestCommandLineErrors(t *testing.T) {
 				t.Errorf("got output %q, want none", output)
 			}
 		})
+	}
+}
+
+// A misspelled flag of the cluster itself is not blamed on a missing --.
+func TestUnknownFlagOfTheCluster(t *testing.T) {
+	t.Setenv("WHERRY_APISERVER", "/nowhere")
+	const want = "unknown flag: --prot; see 'wherry cluster --help'"
+
+	_, err := runWherry(t, "cluster", "--prot", "8", "--", "kubectl")
+
+	if err == nil || err.Error() != want {
+		t.Errorf("got error %v, want %q", err, want)
 	}
 }
 

@@ -40,7 +40,7 @@ var (
 // CheckModule returns an error if name is not usable as the module path of an operator.
 func CheckModule(name string) error {
 	if name == "" {
-		return errors.New("the module is missing: specify the Go module path of the operator, such as github.com/you/backup")
+		return errors.New("the module is missing: specify the Go module path of the operator, such as github.com/you/backup, with --module")
 	}
 	if err := module.CheckImportPath(name); err != nil {
 		return fmt.Errorf("the module %q is not a Go module path: %w", name, errors.Unwrap(err))
@@ -59,7 +59,7 @@ func CheckModule(name string) error {
 func CheckGroup(group string) error {
 	switch {
 	case group == "":
-		return errors.New("the group is missing: specify the API group of the custom resource, such as storage.example.com")
+		return errors.New("the group is missing: specify the API group of the custom resource, such as storage.example.com, with --group")
 	case !strings.Contains(group, "."):
 		return fmt.Errorf("the group %q has no dot: add your own domain, such as %q", group, strings.ToLower(group)+".example.com")
 	case !validGroup.MatchString(group) || len(group) > maxGroupLength:
