@@ -27,13 +27,13 @@ const (
 
 // build compiles the suite's test binary into workDir, and returns its path. All releases share it.
 func (s suite) build(ctx context.Context, workDir string) (program string, err error) {
-	fmt.Printf("building test/%s\n", s.dir)
+	fmt.Printf("building %s\n", s.name())
 	program = filepath.Join(workDir, filepath.Base(s.dir)+".test")
 	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", program)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, os.Stdout, os.Stderr
 	cmd.Env = compiler.WithFewerCollections(cmd.Environ())
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("build the tests of test/%s: %w\n  make test-stock PKG=./test/%[1]s", s.dir, err)
+		return "", fmt.Errorf("build the tests of %s: %w\n  make test-stock PKG=./%[1]s", s.name(), err)
 	}
 	return program, nil
 }
@@ -85,9 +85,9 @@ var noteworthy = regexp.MustCompile(`(?m)^(.*_test\.go:\d+: .*\n)? *--- SKIP.*|^
 // tests.
 func (r result) print() {
 	if r.err != nil {
-		fmt.Printf("%sFAIL  1.%d  test/%s  %s: %v\n", r.output, r.minor, r.dir, r.took, r.err)
+		fmt.Printf("%sFAIL  1.%d  %s  %s: %v\n", r.output, r.minor, r.name(), r.took, r.err)
 	} else {
-		fmt.Printf("ok    1.%d  test/%s  %s\n", r.minor, r.dir, r.took)
+		fmt.Printf("ok    1.%d  %s  %s\n", r.minor, r.name(), r.took)
 		for _, lines := range noteworthy.FindAllString(r.output, -1) {
 			fmt.Println(lines)
 		}
@@ -121,7 +121,7 @@ func (r result) failures(ctx context.Context) []failure.Failure {
 	root, _ := filepath.Abs("..") // only used to find our own frames in a stack trace
 	transcript := failure.Transcript{
 		Root:    root,
-		Package: "./test/" + r.dir,
+		Package: "./" + r.name(),
 		Command: "make test-stock " + envFolders + "=" + failure.Quote(r.folder),
 	}
 

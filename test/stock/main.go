@@ -1,8 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command stock implements make test-stock. It runs the short integration tests and the scenarios
-// of test/bench/stock on unmodified ("stock") kube-apiserver and etcd binaries.
+// Command stock implements make test-stock. It runs the short integration tests, the scenarios of
+// test/bench/stock and those of wherry migrate-storage on unmodified ("stock") kube-apiserver and
+// etcd binaries.
 //
 // WHERRY_STOCK names the directories with those binaries, separated as in PATH. If it is unset, the
 // command installs the tested versions with micromamba, and fails unless one of them runs on etcd

@@ -21,6 +21,9 @@ type suite struct {
 	oldestOnly bool
 }
 
+// name returns the suite's folder relative to the root of the repository.
+func (s suite) name() string { return path.Join("test", s.dir) }
+
 // omission is a suite, test or subtest that cannot run on a stock server, that is, on an
 // unmodified kube-apiserver without the controllers and nodes of Wherry's embedded server.
 type omission struct {
@@ -37,6 +40,11 @@ const (
 	needsCollector           = "needs the garbage collector of the embedded server"
 	needsNamespaceController = "needs the namespace controller of the embedded server"
 	needsTerminatingReplicas = "needs status.terminatingReplicas"
+	needsEmbeddedServer      = "always starts the embedded server"
+
+	// storageCommand is the package behind wherry migrate-storage. Its tests do not use envtest, but
+	// start the programs in the directory that envFolders names.
+	storageCommand = "../cmd/wherry/internal/storage"
 
 	// behaviour is the prefix of the ReplicaSet example's subtests.
 	behaviour = "TestBehaviour/ours/cases/"
@@ -115,6 +123,10 @@ var suites = []suite{
 	{dir: "integration/tracking", oldestOnly: true},
 	{dir: "integration/webhook", oldestOnly: true},
 	{dir: "bench/objects", oldestOnly: true},
+	{dir: storageCommand, oldestOnly: true, omitted: []omission{
+		{name: "TestWithMigrator", reason: needsEmbeddedServer},
+		{name: "TestWithoutMigrator", reason: needsEmbeddedServer},
+	}},
 }
 
 // omittedSuites are the packages that do not run although they start a server or are in
@@ -166,7 +178,7 @@ func selectSuites(testDir fs.FS, folders []string) ([]suite, error) {
 	var known []string
 	for i, s := range all {
 		all[i].oldestOnly = false
-		known = append(known, "./test/"+s.dir)
+		known = append(known, "./"+s.name())
 	}
 
 	var selected []suite

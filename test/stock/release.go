@@ -45,7 +45,7 @@ type release struct {
 	etcd     string // the path of the program
 }
 
-// environment returns the variables that make envtest start this release and nothing else.
+// environment returns the variables that make the tests start this release and nothing else.
 func (r release) environment() []string {
 	return []string{
 		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + r.etcd,
@@ -54,6 +54,7 @@ func (r release) environment() []string {
 		// version unless it learns it in 3 s. A current etcd ignores this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
 		"WHERRY_STOCK_SCENARIOS=true",
+		envFolders + "=" + r.folder, // for the tests of storageCommand
 	}
 }
 

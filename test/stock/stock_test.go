@@ -5,7 +5,6 @@ package main
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -20,17 +19,20 @@ import (
 )
 
 // readTestSources returns the concatenated test files of each package that may start a server.
-func readTestSources(t *testing.T, testDir fs.FS) map[string]string {
+// The keys are relative to the folder test, like the dir of a suite.
+func readTestSources(t *testing.T) map[string]string {
 	sources := map[string]string{}
 	for _, pattern := range []string{
 		"*/*_test.go", "integration/*/*_test.go", "integration/*/*/*_test.go", "bench/stock/*_test.go", "bench/objects/*_test.go",
+		storageCommand + "/*_test.go",
 	} {
-		files, err := fs.Glob(testDir, pattern)
+		files, err := filepath.Glob(filepath.Join("..", pattern))
 		harness.Must(t, err)
 		for _, file := range files {
-			text, err := fs.ReadFile(testDir, file)
+			text, err := os.ReadFile(file)
 			harness.Must(t, err)
-			sources[path.Dir(file)] += string(text)
+			dir := path.Dir(strings.TrimPrefix(filepath.ToSlash(file), "../"))
+			sources[dir] += string(text)
 		}
 	}
 	delete(sources, "stock") // this file contains the text that TestPlanIsComplete looks for
@@ -41,7 +43,7 @@ func readTestSources(t *testing.T, testDir fs.FS) map[string]string {
 // test must exist.
 func TestPlanIsComplete(t *testing.T) {
 	testDir := os.DirFS("..")
-	sources := readTestSources(t, testDir)
+	sources := readTestSources(t)
 	all, err := allSuites(testDir)
 	harness.Must(t, err)
 
@@ -87,12 +89,14 @@ func TestReleasesOfSuites(t *testing.T) {
 		{dir: "integration/new", want: both}, // unknown to the plan
 		{dir: "integration/manager", want: oldest},
 		{dir: "integration/cluster", want: nil}, // in omittedSuites
+		{dir: storageCommand, want: oldest},
 
 		// With PKG, where "integration/" is optional.
 		{pkg: "./test/...", dir: "integration/manager", want: both},
 		{pkg: "./test/integration/manager", dir: "integration/manager", want: both},
 		{pkg: "./test/manager/", dir: "integration/manager", want: both},
 		{pkg: "./test/manager", dir: "integration/cache", want: nil},
+		{pkg: "./cmd/wherry/internal/storage", dir: storageCommand, want: both},
 	} {
 		selected, err := selectSuites(testDir, strings.Fields(test.pkg))
 		harness.Must(t, err)
@@ -112,6 +116,17 @@ func TestReleasesOfSuites(t *testing.T) {
 
 	if _, err := selectSuites(testDir, []string{"./test/cluster"}); err == nil {
 		t.Error("a package that cannot run on a stock server was accepted")
+	}
+}
+
+// Without WHERRY_STOCK, the tests of wherry migrate-storage would pass on the embedded server instead.
+func TestReleaseNamesItsFolder(t *testing.T) {
+	const want = "WHERRY_STOCK=/stock/1.29"
+
+	environment := release{folder: "/stock/1.29"}.environment()
+
+	if !slices.Contains(environment, want) {
+		t.Errorf("environment = %q, want it to contain %q", environment, want)
 	}
 }
 
