@@ -11,22 +11,26 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// summaryColumns are the headings of the README's table.
-var summaryColumns = []string{"migrated project", "new project", "new project, cached Secrets"}
+// projectsPerFigure is how many neighbouring highlights show the same figure.
+const projectsPerFigure = 3
 
-// highlights are the figures in the README's table and chart, row by row, with one for each of
-// summaryColumns. They include the figures in which Wherry is worse. A CPU time belongs here only
-// if it is measured in at least leastPairs pairs.
+// highlights are the figures in the README and in the chart. Each is listed for the migrated
+// project, the new project, and the new project with cached Secrets, in that order. They include
+// the figures in which Wherry is worse. A CPU time belongs here only if it is measured in at least
+// leastPairs pairs.
 var highlights = []struct {
 	label, name string
 	unit        probe.Unit
 }{
+	{"live heap: migrated project", "migrated project: restart", probe.Heap},
+	{"live heap: new project", "new project: restart", probe.Heap},
+	{"live heap: new project, cached Secrets", cachedSecretsRestart, probe.Heap},
+	{"peak memory: migrated project", "migrated project: restart", probe.Peak},
+	{"peak memory: new project", "new project: restart", probe.Peak},
+	{"peak memory: new project, cached Secrets", cachedSecretsRestart, probe.Peak},
 	{"binary: migrated project", "migrated project", probe.Size},
 	{"binary: new project", "new project", probe.Size},
 	{"binary: new project, cached Secrets", "new project", probe.Size}, // the same binary
-	{"heap: migrated project", "migrated project: restart", probe.Heap},
-	{"heap: new project", "new project: restart", probe.Heap},
-	{"heap: new project, cached Secrets", cachedSecretsRestart, probe.Heap},
 	{"CPU time of a restart: migrated project", "migrated project: restart", probe.CPU},
 	{"CPU time of a restart: new project", "new project: restart", probe.CPU},
 	{"CPU time of a restart: new project, cached Secrets", cachedSecretsRestart, probe.CPU},
@@ -50,26 +54,30 @@ func highlighted(results []result) ([]result, error) {
 	return found, nil
 }
 
-// summary returns the README's table of the highlighted results, and the sentence below it.
+// summary returns the README's table of the highlighted results, and the sentences below it.
 func summary(highlighted []result) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "| Wherry / controller-runtime | %s |\n", strings.Join(summaryColumns, " | "))
-	fmt.Fprintf(&b, "|---|%s\n", strings.Repeat("--:|", len(summaryColumns)))
+	b.WriteString("| | controller-runtime | migrated to Wherry | rewritten as a new project |\n")
+	b.WriteString("|---|--:|--:|--:|\n")
 
-	for cells := range slices.Chunk(highlighted, len(summaryColumns)) {
-		title, _, _ := strings.Cut(cells[0].Name, ":")
-		fmt.Fprintf(&b, "| %s |", title)
-		for _, r := range cells {
-			fmt.Fprintf(&b, " %s |", summaryCell(r))
-		}
-		b.WriteString("\n")
+	withCachedSecrets := map[probe.Unit]result{}
+	for projects := range slices.Chunk(highlighted, projectsPerFigure) {
+		migrated, fresh, freshCached := projects[0], projects[1], projects[2]
+		withCachedSecrets[freshCached.Unit] = freshCached
+
+		// All projects are compared with the same runs of controller-runtime.
+		theirs := withUnit(migrated.Theirs, migrated.Unit)
+		title, _, _ := strings.Cut(migrated.Name, ":")
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", title, theirs, summaryCell(migrated), summaryCell(fresh))
 	}
+
+	fmt.Fprintf(&b, "\nIf the new project caches Secrets, its restart takes %s requests and %s of CPU time.\n",
+		summaryCell(withCachedSecrets[probe.Requests]), summaryCell(withCachedSecrets[probe.CPU]))
 	return b.String() + measuredWith(highlighted)
 }
 
-// headline returns the figure that the README's table and chart show first. For requests, it is
-// both counts, because a ratio to a handful of requests says little. Otherwise it is the ratio,
-// rounded as in docs/figures.md.
+// headline returns the figure that the chart and the wide tables show. For requests, it is both
+// counts, because a ratio to a handful of requests says little. Otherwise it is the ratio.
 func headline(r result) string {
 	if r.Unit == probe.Requests {
 		return short(r.Ours) + "/" + short(r.Theirs)
@@ -77,17 +85,13 @@ func headline(r result) string {
 	return fmt.Sprintf("%.2f", r.Ratio)
 }
 
-// summaryCell returns a cell of the README's table: the headline, and the figures behind it.
+// summaryCell returns Wherry's figure for the README, followed by the ratio unless it counts
+// requests.
 func summaryCell(r result) string {
 	if r.Unit == probe.Requests {
-		return headline(r)
+		return short(r.Ours)
 	}
-
-	cell := fmt.Sprintf("**%s** (%s/%s)", headline(r), short(r.Ours), withUnit(r.Theirs, r.Unit))
-	if r.Pairs.Count > 0 {
-		cell += fmt.Sprintf(", range %.2f–%.2f", r.Pairs.Lowest, r.Pairs.Highest)
-	}
-	return cell
+	return fmt.Sprintf("%s (%s×)", withUnit(r.Ours, r.Unit), headline(r))
 }
 
 // costPerResource returns a paragraph about a new project's extra CPU time, if that was measured.

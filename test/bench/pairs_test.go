@@ -83,7 +83,7 @@ func TestPagesShowRangeCostAndSetup(t *testing.T) {
 	}
 
 	// The README does not show the creation, so it names only the machine of the restart.
-	expectInPage(t, readme, "| **0.83** (3/3.60 s) |")
+	expectInPage(t, readme, "| 3 s (0.83×) |")
 	expectInPage(t, readme, "\nMeasured with Go 1.26.0 on 4 cores.\n")
 
 	expectInPage(t, figures, "| 15 / 12 = **1.25** (1.10 to 1.50 in 5 pairs) |")

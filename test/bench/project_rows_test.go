@@ -27,11 +27,11 @@ func TestOptionsForCachedSecretsClearDisableFor(t *testing.T) {
 	}
 }
 
-// Each project has its own column in the README, and is compared with the same runs of
+// Each project has its own place in the README, and is compared with the same runs of
 // controller-runtime.
 func TestSummaryShowsEachProjectInItsColumn(t *testing.T) {
 	setAllFigures := func(o *operator, value float64) {
-		oneRun := samples{{probe.Heap: value, probe.CPU: value, probe.Requests: value}}
+		oneRun := samples{{probe.Heap: value, probe.Peak: 2 * value, probe.CPU: value, probe.Requests: value}}
 		o.create, o.restart, o.churn = oneRun, oneRun, oneRun
 	}
 	p := newProjects()
@@ -50,10 +50,13 @@ func TestSummaryShowsEachProjectInItsColumn(t *testing.T) {
 	}
 
 	const wantRows = `
-| binary | **0.50** (5/10 MB) | **0.40** (4/10 MB) | **0.40** (4/10 MB) |
-| heap | **0.10** (1/10 MB) | **0.20** (2/10 MB) | **0.30** (3/10 MB) |
-| CPU time of a restart | **0.10** (1/10 s) | **0.20** (2/10 s) | **0.30** (3/10 s) |
-| requests of a restart | 1/10 | 2/10 | 3/10 |
+| live heap | 10 MB | 1 MB (0.10×) | 2 MB (0.20×) |
+| peak memory | 20 MB | 2 MB (0.10×) | 4 MB (0.20×) |
+| binary | 10 MB | 5 MB (0.50×) | 4 MB (0.40×) |
+| CPU time of a restart | 10 s | 1 s (0.10×) | 2 s (0.20×) |
+| requests of a restart | 10 | 1 | 2 |
+
+If the new project caches Secrets, its restart takes 3 requests and 3 s (0.30×) of CPU time.
 `
 	if got := summary(shown); !strings.HasSuffix(got, wantRows) {
 		t.Errorf("the table is\n%s\nwant the rows%s", got, wantRows)

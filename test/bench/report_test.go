@@ -162,16 +162,22 @@ func TestChartIsXML(t *testing.T) {
 func TestSummary(t *testing.T) {
 	got := summary([]result{
 		{Name: "memory: same", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
-		{Name: "memory: new", Unit: probe.Peak, Ours: 10.997, Theirs: 219.27, Ratio: 0.05},
-		{Name: "memory: cached", Unit: probe.Peak, Ours: 20, Theirs: 200, Ratio: 0.1},
-		{Name: "read: same", Unit: probe.Call, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
-		{Name: "read: new", Unit: probe.Call, Ours: 25, Theirs: 6.25, Ratio: 4},
-		{Name: "read: cached", Unit: probe.Call, Ours: 12.5, Theirs: 6.25, Ratio: 2},
+		{Name: "memory: new", Unit: probe.Peak, Ours: 10.997, Theirs: 1214, Ratio: 0.009},
+		{Name: "memory: cached", Unit: probe.Peak, Ours: 20, Theirs: 1214, Ratio: 0.016},
+		{Name: "CPU: same", Unit: probe.CPU, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
+		{Name: "CPU: new", Unit: probe.CPU, Ours: 25, Theirs: 6.25, Ratio: 4},
+		{Name: "CPU: cached", Unit: probe.CPU, Ours: 12.5, Theirs: 6.25, Ratio: 2},
+		{Name: "requests: same", Unit: probe.Requests, Ours: 8, Theirs: 8, Ratio: 1},
+		{Name: "requests: new", Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
+		{Name: "requests: cached", Unit: probe.Requests, Ours: 9, Theirs: 8, Ratio: 1.125},
 	})
-	want := `| Wherry / controller-runtime | migrated project | new project | new project, cached Secrets |
+	want := `| | controller-runtime | migrated to Wherry | rewritten as a new project |
 |---|--:|--:|--:|
-| memory | **0.36** (436/1214 MB) | **0.05** (11.0/219 MB) | **0.10** (20/200 MB) |
-| read | **1.53** (9.57/6.25 µs) | **4.00** (25/6.25 µs) | **2.00** (12.5/6.25 µs) |
+| memory | 1214 MB | 436 MB (0.36×) | 11.0 MB (0.01×) |
+| CPU | 6.25 s | 9.57 s (1.53×) | 25 s (4.00×) |
+| requests | 8 | 8 | 1508 |
+
+If the new project caches Secrets, its restart takes 9 requests and 12.5 s (2.00×) of CPU time.
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
