@@ -9,7 +9,8 @@
 //   - restart.go is a workflow in phases.
 //   - agent.go runs on every node.
 //   - gateway.go builds one table from many objects, and route.go writes their status.
-//   - secrets.go copies Secrets into all namespaces.
+//   - secrets.go copies Secrets into all namespaces, and othersecrets.go reads those that are not
+//     cached.
 //   - remote.go keeps children in another cluster, and spokes.go has the clients for it.
 //
 // The tests are in test/integration/patterns.
