@@ -25,12 +25,17 @@ import (
 
 // startOperator runs the operator for a namespace until the test ends.
 func startOperator(t *testing.T, namespace string) {
+	startOperatorWith(t, namespace, reconciler.SetUp)
+}
+
+// startOperatorWith is startOperator with another function that adds the controller.
+func startOperatorWith(t *testing.T, namespace string, setUp func(ctrl.Manager) error) {
 	options := ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}}
 	options.Cache.DefaultNamespaces = map[string]cache.Config{namespace: {}}
 	options.Controller.SkipNameValidation = new(true)
 	mgr, err := ctrl.NewManager(cfg, options)
 	harness.Must(t, err)
-	harness.Must(t, reconciler.SetUp(mgr))
+	harness.Must(t, setUp(mgr))
 
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
