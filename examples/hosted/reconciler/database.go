@@ -25,6 +25,9 @@ func init() { metrics.Registry.MustRegister(drifts) }
 
 // name returns the name of the database at the provider. It follows from the object alone, so the
 // operator finds the database again after a crash or a restore.
+//
+// A restore into another namespace, or under another cluster name, gives another name. The operator
+// then creates a new, empty database, and the old one stays at the provider.
 func (r *Reconciler) name(db *api.Database) string {
 	return r.Cluster + "." + db.Namespace + "." + db.Name
 }
