@@ -93,16 +93,18 @@ func named(name string) metav1.ObjectMeta {
 }
 
 // newCluster returns an empty cluster in memory. It has no garbage collector.
-func newCluster() client.WithWatch {
+func newCluster(siteScope apimeta.RESTScope) client.WithWatch {
 	scheme := runtime.NewScheme()
 	scheme.AddKnownTypeWithName(siteKind, &site{})
-	scheme.AddKnownTypes(corev1.SchemeGroupVersion, &corev1.ConfigMap{}, &corev1.PersistentVolumeClaim{})
+	scheme.AddKnownTypes(corev1.SchemeGroupVersion, &corev1.ConfigMap{}, &corev1.PersistentVolumeClaim{}, &corev1.PersistentVolume{})
 	scheme.AddKnownTypes(appsv1.SchemeGroupVersion, &appsv1.StatefulSet{})
 
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	for kind := range scheme.AllKnownTypes() {
 		mapper.Add(kind, apimeta.RESTScopeNamespace)
 	}
+	mapper.Add(siteKind, siteScope)
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("PersistentVolume"), apimeta.RESTScopeRoot)
 
 	return fake.NewClientBuilder().
 		WithScheme(scheme).

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -46,6 +47,16 @@ type script struct {
 	tornScrapes bool
 
 	logDelay time.Duration // until the test has read a logged error
+
+	clusterScoped bool // sites have no namespace
+}
+
+// siteNamed returns a site that has only its name and, unless it is cluster-scoped, a namespace.
+func (s script) siteNamed(name string) *site {
+	if s.clusterScoped {
+		return &site{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	}
+	return &site{ObjectMeta: named(name)}
 }
 
 // A scriptedOperator implements Operator, with one controller that reconciles the sample. It has
@@ -154,7 +165,7 @@ func (o *scriptedOperator) endReconcile() {
 
 // sample returns the stored object with the sample's name, or nil.
 func (o *scriptedOperator) sample() *site {
-	s := &site{ObjectMeta: named(sampleKey.Name)}
+	s := o.siteNamed(sampleKey.Name)
 	if !o.exists(s) {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
@@ -102,10 +103,14 @@ func startWithSample(t *testing.T, s script) (*scriptedOperator, Target) {
 	if s.reconcile == nil {
 		s.reconcile = deploy
 	}
+	siteScope := apimeta.RESTScopeNamespace
+	if s.clusterScoped {
+		siteScope = apimeta.RESTScopeRoot
+	}
 	o := &scriptedOperator{
 		script:    s,
 		t:         t,
-		cluster:   newCluster(),
+		cluster:   newCluster(siteScope),
 		writes:    written.NewLog(),
 		malformed: map[written.Rejection]time.Time{},
 		versions: []apiextensionsv1.CustomResourceDefinitionVersion{
@@ -113,12 +118,15 @@ func startWithSample(t *testing.T, s script) (*scriptedOperator, Target) {
 		},
 	}
 
+	sample := s.siteNamed(sampleKey.Name)
+	sample.Spec = sampleSpec
 	target := Target{Running: o, Writes: o.writes, Client: o.cluster, StartedAt: time.Now(), Object: sampleKey}
+	target.Object.Namespace = sample.Namespace
 	if s.webhook != nil {
 		target.Client = withAdmission(o.cluster, func(verb string, obj *site) error { return s.webhook(o, verb, obj) })
 	}
 
-	o.must(o.cluster.Create(t.Context(), &site{ObjectMeta: named(sampleKey.Name), Spec: sampleSpec}))
+	o.must(o.cluster.Create(t.Context(), sample))
 	o.step()
 	for i := range s.polledSites {
 		o.must(o.cluster.Create(t.Context(), &site{ObjectMeta: named(fmt.Sprint("other-", i)), Spec: sampleSpec}))

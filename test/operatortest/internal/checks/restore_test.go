@@ -96,3 +96,33 @@ func TestRestoredSample(t *testing.T) {
 		expect.Equal(t, "ready", apimeta.IsStatusConditionTrue(restored.Status.Conditions, "Ready"), true)
 	})
 }
+
+// Only the operator's own labels and annotations are left out of the restored sample. A key of the
+// test stays, even if the operator has written a key of that name somewhere else.
+func TestRestoredSampleKeepsKeysThatTheOperatorUsesElsewhere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		labelsFromTest := map[string]string{"external-id": "none", "finalizers": "one"}
+		annotationsFromTest := map[string]string{"shard": "any"}
+		addMetadata := func(o *scriptedOperator) {
+			s := o.sample()
+			s.Labels = labelsFromTest
+			s.Annotations = annotationsFromTest
+			o.must(o.cluster.Update(t.Context(), s))
+
+			s = o.sample()
+			s.Labels["shard"] = "7"
+			s.Annotations["external-id"] = "42"
+			s.Finalizers = []string{"example.com/site"}
+			o.write(s)
+		}
+		removeFinalizer := func(o *scriptedOperator, s *site) error {
+			s.Finalizers = nil
+			return o.cluster.Update(t.Context(), s)
+		}
+
+		restored := verdictCase{script: script{reconcile: when(isDeleted, removeFinalizer)}, before: addMetadata}.run(t, checkSpecs).sample()
+
+		expect.Equal(t, "labels", restored.Labels, labelsFromTest)
+		expect.Equal(t, "annotations", restored.Annotations, annotationsFromTest)
+	})
+}
