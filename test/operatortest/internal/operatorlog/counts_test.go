@@ -91,3 +91,20 @@ func TestVerdictsWithoutALogger(t *testing.T) {
 		})
 	}
 }
+
+// Without a logger, a panic has no place. A webhook and a predicate still get a warning each, and a
+// repeated panic gets no further one.
+func TestOneWarningForEachCulpritWithoutALogger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newLog(t, Options{})
+		output := log.NewProcess()
+
+		output.NoteCounts(metrics.Panics{Webhooks: 1, Elsewhere: true})
+		output.NoteCounts(metrics.Panics{Webhooks: 2, Elsewhere: true})
+		log.NewProcess().NoteCounts(metrics.Panics{Webhooks: 1, Elsewhere: true})
+
+		warnings := log.PanicWarnings()
+		expect.Equal(t, "warnings about a webhook", strings.Count(warnings, "warning: a webhook"), 1)
+		expect.Equal(t, "warnings about a predicate", strings.Count(warnings, "warning: a predicate"), 1)
+	})
+}
