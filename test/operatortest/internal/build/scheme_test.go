@@ -33,6 +33,20 @@ func TestTypesThatNoLineAdds(t *testing.T) {
 	}
 }
 
+// A file that was copied from an example compiles with the example's API package still imported.
+// The error must not advise registering that package.
+func TestForgottenImportOfAnExample(t *testing.T) {
+	builder := New(&project.Project{Dir: exampleDir}, t.TempDir(), Coverage{})
+	for _, api := range []string{"guides/v1alpha1", "hosted/api", "patterns/api"} {
+		path := "github.com/wherry-dev/wherry/examples/" + api
+
+		err := builder.AddTypes(t.Context(), []missing.Type{{Path: path, Name: "Site"}})
+
+		expect.Contains(t, "error for "+api, fmt.Sprint(err), `replace the import "`+path+`" with your own API package`)
+		expect.Equal(t, "packages added for "+api, len(builder.MissingGroups()), 0)
+	}
+}
+
 // The function that registers a package is found without a network. The project requires a module
 // that its build does not need, and that has therefore never been downloaded.
 func TestSchemeFunctionWithoutANetwork(t *testing.T) {
