@@ -6,6 +6,8 @@ package chart
 import (
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // These tests generate a chart from the manifests in testdata, and render it with Helm into a
@@ -100,6 +102,19 @@ func TestImages(t *testing.T) {
 
 		release.wantFields(t, deployment, managerContainer, "image: mirror"+tag)
 	}
+}
+
+// YAML reads an unquoted tag as a number. The chart accepts that, and its values warn of the case
+// in which the number differs from the tag.
+func TestTagThatLooksLikeANumber(t *testing.T) {
+	chart := newChart(t, operatorYAML(t))
+
+	for tag, wantImage := range map[string]string{"1.5": "mirror:1.5", "'1.10'": "mirror:1.10"} {
+		release := chart.render(t, "manager: {image: {repository: mirror, tag: "+tag+"}}")
+
+		release.wantFields(t, deployment, managerContainer, "image: "+wantImage)
+	}
+	expect.Contains(t, "values.yaml", chart.readFile(t, "values.yaml"), "Quote it in YAML")
 }
 
 // helm upgrade --reuse-values passes in the previous chart's values, which must not pin its tag.
