@@ -22,6 +22,10 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
+// noContainers begins each error about a rejected connection. Its most common cause is a webhook of
+// an operator that was installed with Helm or kubectl, and whose pod looks ready.
+const noContainers = "no container runs in the simulated cluster, so start your operator with make run. In detail, "
+
 // advice ends each error about a rejected connection.
 const advice = "map a webhook's Service to a local port with --service namespace/name=port, or give the webhook a " +
 	"clientConfig.url, as envtest's WebhookInstallOptions do; give an aggregated API a Service of " +
@@ -39,9 +43,9 @@ func Guard(services listers.ServiceLister) utilnet.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		// Reject connections to an HTTP proxy, because a dialer cannot see their final destination.
 		if slices.Contains(proxies, address) {
-			return nil, fmt.Errorf("the embedded API server does not send requests for Services, pods and nodes to the proxy %s, "+
-				"because their addresses are simulated: list a real host in NO_PROXY, and for --service also .svc and the "+
-				"range of ClusterIPs (by default 10.0.0.0/16); %s", address, advice)
+			return nil, fmt.Errorf(noContainers+"the embedded API server does not send requests for Services, pods and nodes "+
+				"to the proxy %s, because their addresses are simulated: list a real host in NO_PROXY, and for --service also .svc "+
+				"and the range of ClusterIPs (by default 10.0.0.0/16); %s", address, advice)
 		}
 
 		host, _, err := net.SplitHostPort(address)
@@ -53,8 +57,8 @@ func Guard(services listers.ServiceLister) utilnet.DialFunc {
 			return nil, err
 		}
 		if simulated(host, allServices) {
-			return nil, fmt.Errorf("the embedded API server does not connect to %s, because the addresses of Services, pods and "+
-				"nodes are simulated and may belong to other hosts on your network: %s", address, advice)
+			return nil, fmt.Errorf(noContainers+"the embedded API server does not connect to %s, because the addresses of Services, "+
+				"pods and nodes are simulated and may belong to other hosts on your network: %s", address, advice)
 		}
 
 		return dial(ctx, network, address)
