@@ -174,3 +174,49 @@ func TestNamelessChildInATerminalError(t *testing.T) {
 		},
 	})
 }
+
+// Once a variant has recovered from an error about a nameless child, any success of the controller
+// excuses that error for a later variant.
+func TestRecoveryExcusesALaterNamelessChild(t *testing.T) {
+	// With a protected sample, two variants omit a field: first the account, then the protection.
+	protectSample := func(o *scriptedOperator) {
+		s := o.sample()
+		s.Spec.Protected = true
+		o.must(o.cluster.Update(o.t.Context(), s))
+		o.reconcile = inOrder(o.reconcile, func(_ *scriptedOperator, s *site) error {
+			if !isProtected(s) {
+				return errors.New(noName)
+			}
+			return nil
+		})
+	}
+	immutable := denies(always, "update")
+
+	runCases(t, checkSpecs, []verdictCase{
+		{
+			name:         "the first variant recovers",
+			script:       script{reconcile: when(lacksAccount, atFirst(8*time.Second, fails(noName))), polledSites: 1, webhook: immutable},
+			before:       protectSample,
+			except:       []string{"spec.image"},
+			wantWarnings: []string{wentOnBusy},
+		},
+		{
+			name:        "the first variant has no error",
+			script:      script{polledSites: 1, webhook: immutable},
+			before:      protectSample,
+			except:      []string{"spec.image"},
+			wantFailure: "^without spec.protected: a child is invalid: " + noName,
+		},
+	})
+}
+
+// A wait that WaitTimeout cuts short does not show that a child stays nameless.
+func TestNamelessChildWithAShortWaitTimeout(t *testing.T) {
+	const shorterThanLongWait = 4 * time.Second
+	givesUp := func(*scriptedOperator, *site) error { return reconcile.TerminalError(errors.New(noName)) }
+
+	runCases(t, checkSpecs, []verdictCase{
+		{name: "retried error", script: script{reconcile: when(lacksAccount, fails(noName))}, waitTimeout: shorterThanLongWait},
+		{name: "terminal error", script: script{reconcile: when(lacksAccount, givesUp)}, waitTimeout: shorterThanLongWait},
+	})
+}

@@ -22,11 +22,13 @@ func TestNamespaceOfAChart(t *testing.T) {
 			"subjects: [{kind: ServiceAccount, name: %s, namespace: %s}]}\n", account, namespace)
 	}
 	plain := deploymentWith("{name: manager}") // its account is named default
+	inDefault := bindingOf("default", "default")
 
 	for name, tc := range map[string]struct{ manifests, wantPod, wantRole string }{
 		"no sign":                     {manifests: plain, wantPod: "default", wantRole: "default"},
 		"binding":                     {manifests: plain + bindingOf("default", "own"), wantPod: "own", wantRole: "own"},
 		"binding of another account":  {manifests: plain + bindingOf("prometheus", "other"), wantPod: "default", wantRole: "default"},
+		"binding also for default":    {manifests: plain + bindingOf("default", "own") + inDefault, wantPod: "default", wantRole: "default"},
 		"Deployment in a chart":       {manifests: "# Source: a.yaml\n" + inOwnNamespace, wantPod: "own", wantRole: "own"},
 		"Deployment, but not account": {manifests: inOwnNamespace + account, wantPod: "own", wantRole: "own"},
 		"Deployment in no chart":      {manifests: inOwnNamespace, wantPod: "own", wantRole: "default"},

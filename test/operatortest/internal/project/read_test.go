@@ -215,6 +215,16 @@ func TestHowAProjectIsRun(t *testing.T) {
 			wantMain: "cmd/main.go",
 		},
 		{
+			name:     "render target, and no package to read",
+			files:    projectFiles{"Makefile": renderRule},
+			wantMain: withFlags,
+		},
+		{
+			name:     "render target, and a go.mod that go list rejects",
+			files:    projectFiles{"Makefile": renderRule, "go.mod": "invalid", "cmd/main.go": mainWithManager},
+			wantMain: withFlags,
+		},
+		{
 			name:     "script from which make would build a file named render",
 			files:    projectFiles{"render.sh": "true", "cmd/main.go": mainWithManager + flagNames},
 			wantMain: "cmd/main.go",
@@ -335,6 +345,16 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 			name:      "older Wherry",
 			files:     projectFiles{"main.go": mainWithManager, "stubs/wherry/manager/x.go": "package manager"},
 			wantItems: []string{"run wherry upgrade"},
+		},
+		{
+			name:      "invalid go.mod, prerequisite and manifests",
+			files:     projectFiles{"go.mod": "invalid", "test/prerequisites/a.yaml": "a: [", "rendered.yaml": "b: ["},
+			wantItems: []string{"a.yaml", "make render must print only the manifests", "go.mod"},
+		},
+		{
+			name:      "no workload",
+			files:     projectFiles{"main.go": mainWithManager, "Makefile": renderRule, "rendered.yaml": "{apiVersion: v1, kind: Secret}"},
+			wantItems: []string{"the manifests have no Deployment or DaemonSet"},
 		},
 		{
 			name:      "no program",
