@@ -123,7 +123,7 @@ func TestCatchUpWithALateWatch(t *testing.T) {
 	})
 }
 
-// An informer that reloads all objects is up to date, even if the request of CatchUp still hangs.
+// CatchUp relies on an informer that has reloaded all objects, even if its own request still hangs.
 func TestCatchUpEndsWithANewList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		readLog := logged()
@@ -140,6 +140,40 @@ func TestCatchUpEndsWithANewList(t *testing.T) {
 
 		wantBelow(t, "duration of CatchUp", took, catchUpLimit/2)
 		wantNotContains(t, "log", readLog(), catchUpWarning)
+	})
+}
+
+// With EnableWarmup, an election often falls into the informer's first list. Once that list has
+// ended, a list of metadata that hangs or fails must neither delay the new leader nor be logged.
+func TestCatchUpEndsWithTheFirstList(t *testing.T) {
+	const firstListTakes = 200 * time.Millisecond
+	listsOfMetadata := map[string]func(*servertest.Request) error{
+		"hangs": func(req *servertest.Request) error {
+			<-req.HTTP.Context().Done()
+			return req.HTTP.Context().Err()
+		},
+		"fails": func(*servertest.Request) error { return errOutOfOrder },
+	}
+	runCases(t, listsOfMetadata, func(t *testing.T, listMetadata func(*servertest.Request) error) {
+		readLog := logged()
+		r := start(t, cache.Options{}, configMap("a", "m"))
+		var metadataWasRequested atomic.Bool
+		r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+			if strings.Contains(req.Header.Get("Accept"), "PartialObjectMetadataList") {
+				metadataWasRequested.Store(true)
+				return nil, listMetadata(req)
+			}
+			time.Sleep(firstListTakes)
+			return serve()
+		})
+		r.informer(&corev1.ConfigMap{}, cache.BlockUntilSynced(false))
+
+		took := r.catchUp()
+
+		expect.Equal(t, "metadata was requested", metadataWasRequested.Load(), true)
+		expect.Equal(t, "duration of CatchUp", took, firstListTakes)
+		expect.Equal(t, "log", readLog(), "")
+		r.wantFound("a", "m")
 	})
 }
 

@@ -14,7 +14,7 @@
 //   - [ObserveWrite] is called for each write. Once the write has ended, [Reader.Read] returns its
 //     result, something newer, or an error. Dry runs and writes with
 //     DisableReadYourWritesConsistency are exempt. [Reader.CatchUp] extends the guarantee to
-//     earlier writes by other clients.
+//     earlier writes by other clients, with the exceptions that it documents.
 //   - Read returns objects as they were at a single moment. It never mixes written objects with
 //     those of the store.
 //   - Read first waits for the watch event of a write. Then it requests as little as it can from
