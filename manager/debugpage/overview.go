@@ -100,6 +100,7 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 		}
 
 		sum := &o.Cache[i]
+		sum.Packed = arePacked(*sum, k)
 		sum.Objects += k.Objects
 		sum.Bytes += k.Bytes
 		sum.Synced = sum.Synced && k.Synced
@@ -109,6 +110,19 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 		if k.LastEvent.After(sum.LastEvent) {
 			sum.LastEvent = k.LastEvent
 		}
+	}
+}
+
+// arePacked reports whether the objects of a and b together are all packed. An entry without objects
+// only reflects its options, so it does not count if the other entry has some.
+func arePacked(a, b cache.KindContents) bool {
+	switch {
+	case a.Objects == 0 && b.Objects > 0:
+		return b.Packed
+	case a.Objects > 0 && b.Objects == 0:
+		return a.Packed
+	default:
+		return a.Packed && b.Packed
 	}
 }
 

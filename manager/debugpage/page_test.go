@@ -60,7 +60,7 @@ func samplePage() *debugpage.Page {
 	}
 	page := debugpage.New(func() debugpage.Process {
 		return debugpage.Process{Leader: &debugpage.Leader{Identity: "host-1_5f3a", Self: true}, Cache: []cache.KindContents{
-			{Kind: "Pod", Form: "typed", Synced: true, Objects: 20000, Bytes: 61e6, SkippedWrites: 12, Unreadable: "default/a: no number\ndefault/b: no number", LastEvent: now.Add(-3 * time.Second)},
+			{Kind: "Pod", Form: "typed", Synced: true, Packed: true, Objects: 20000, Bytes: 61e6, SkippedWrites: 12, Unreadable: "default/a: no number\ndefault/b: no number", LastEvent: now.Add(-3 * time.Second)},
 			{Kind: "Secret", Form: "metadata", Error: `secrets is forbidden: User "web" cannot list resource "secrets"`},
 		}}
 	})

@@ -209,12 +209,22 @@ func times(n int) string {
 }
 
 func cacheSection(now time.Time, kinds []cache.KindContents) section {
-	s := section{title: "Cache", columns: []column{{"Kind", 40, ""}, {"Objects", 10, ""}, {"Size as sent", 12, ""}, {"Skipped writes", 16, ""}, {"Last event", 14, ""}}}
+	s := section{title: "Cache", columns: []column{
+		{"Kind", 38, ""}, {"Objects", 8, ""}, {"Packed", 8, ""}, {"Size as sent", 12, ""}, {"Skipped writes", 14, ""}, {"Last event", 10, ""},
+	}}
 	for _, k := range kinds {
-		r := row{problem: k.Error != "", cells: []string{strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)"), fmt.Sprint(k.Objects), size(k.Bytes), fmt.Sprint(k.SkippedWrites), "none"}}
-		if !k.LastEvent.IsZero() {
-			r.cells[4] = duration.HumanDuration(now.Sub(k.LastEvent)) + " ago"
+		packed := "no"
+		if k.Packed {
+			packed = "yes"
 		}
+		lastEvent := "none"
+		if !k.LastEvent.IsZero() {
+			lastEvent = duration.HumanDuration(now.Sub(k.LastEvent)) + " ago"
+		}
+
+		name := strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)")
+		cells := []string{name, fmt.Sprint(k.Objects), packed, size(k.Bytes), fmt.Sprint(k.SkippedWrites), lastEvent}
+		r := row{problem: k.Error != "", cells: cells}
 		if !k.Synced || k.Error != "" {
 			r.notes = []string{cmp.Or(k.Error, "waits for the first list")}
 		}
