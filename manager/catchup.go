@@ -12,8 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// catchUp returns when reads from the manager's caches reflect the last writes of the previous
-// leader. A cache that was filled before the election may not have received those writes yet.
+// catchUp blocks until reads from the manager's caches reflect the previous leader's last writes,
+// which a cache that was filled before the election may not have received yet.
 func (l *lifecycle) catchUp(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, m := range l.groups[stageCaches].currentMembers() {
@@ -24,7 +24,7 @@ func (l *lifecycle) catchUp(ctx context.Context) {
 	wg.Wait()
 }
 
-// cacheOf returns the result of cache.New behind r, if there is one. r may be that cache itself, a
+// cacheOf returns the cache from cache.New that underlies r, if any. r may be the cache itself, a
 // wrapper that embeds it, or a cluster that uses it.
 func cacheOf(r Runnable) (extension.Cache, bool) {
 	c, _ := r.(cache.Cache)

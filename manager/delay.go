@@ -10,11 +10,10 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// withShutdownDelay returns a context that ends when delay has passed since signal ended. Calling
-// stop cancels that context at once, and waits for the goroutine that times the delay.
+// withShutdownDelay returns a context that outlives signal by delay. Calling stop cancels the
+// context immediately and waits for the timer goroutine to exit.
 //
-// If there is no delay, or signal has already ended, it returns signal itself, and stop does
-// nothing.
+// If there is no delay or signal has already ended, it returns signal itself, and stop is a no-op.
 func withShutdownDelay(signal context.Context, delay time.Duration, log logr.Logger) (ctx context.Context, stop func()) {
 	if delay <= 0 || signal.Err() != nil {
 		return signal, func() {}

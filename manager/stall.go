@@ -22,17 +22,16 @@ import (
 // probe timeout of one second.
 const maxPing = 500 * time.Millisecond
 
-// StallCheck returns a liveness check that fails when a reconcile has run, or a
-// cache has been behind, for longer than limit. It covers the controllers,
-// clusters and caches that were added to m, and those of its shards, and logs
-// which one has stalled.
+// StallCheck returns a liveness check that fails when a reconcile has been running, or a cache has
+// been lagging, for longer than limit. It covers the controllers, clusters and caches that were
+// added to m or to its shards, and logs which one has stalled.
 //
-// A restart does not help while m's API server is down. So once a stall has lasted for half the
-// limit, each call requests the server's /readyz. If the server is not ready, or takes more than
-// half a second to respond, the check succeeds until limit has passed again.
+// Restarting is pointless while m's API server is down, so once a stall has lasted for half the
+// limit, every check also requests the server's /readyz endpoint. If the server is not ready or
+// takes more than half a second to respond, the check passes for another period of limit.
 //
-// While the manager's Start waits for an indexed kind, the check succeeds, so the pod looks
-// healthy. To make the pod unready, add a [CacheSyncedCheck] for the kind.
+// The check also passes while the manager's Start is waiting for an indexed kind, so the pod looks
+// healthy. To mark the pod as not ready during that wait, add a [CacheSyncedCheck] for the kind.
 func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 	staller, found := embedded.Find[extension.Staller](m)
 
@@ -59,7 +58,7 @@ func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 	return func(req *http.Request) error {
 		err := check(req.Context())
 		if err != nil {
-			// The probe's response omits the reason, and only the log survives the restart.
+			// Log the reason, because the probe's response omits it and only the log survives the restart.
 			m.GetLogger().Error(err, "Stall check failed")
 		}
 		return err

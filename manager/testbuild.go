@@ -13,8 +13,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/testbuild"
 )
 
-// adaptToTest changes the options so that the manager runs outside a pod, and listens only where
-// package operatortest expects it. It rejects any cluster but the test's. See package testbuild.
+// adaptToTest overrides the options so that the manager can run outside a pod and listens only
+// where package operatortest expects. It rejects any cluster other than the test's. See package
+// testbuild.
 func (o *Options) adaptToTest(config *rest.Config) error {
 	settings := testbuild.Read()
 	for _, c := range []*rest.Config{config, o.LeaderElectionConfig} {
@@ -24,8 +25,8 @@ func (o *Options) adaptToTest(config *rest.Config) error {
 		}
 	}
 
-	// The election stays on, because it needs permissions too. With a released lease, a restarted
-	// operator need not wait for the lease to expire.
+	// Keep leader election on, because it requires permissions too. Release the lease on shutdown, so
+	// that a restarted operator doesn't have to wait for it to expire.
 	o.LeaderElectionNamespace = cmp.Or(o.LeaderElectionNamespace, settings.Namespace)
 	o.LeaderElectionReleaseOnCancel = true
 
@@ -33,8 +34,8 @@ func (o *Options) adaptToTest(config *rest.Config) error {
 	o.Metrics.SecureServing = false
 	o.Metrics.FilterProvider = nil
 
-	// Until the first manager has stopped, a second one serves nothing. The first one's metrics cover
-	// its controllers.
+	// Only one manager at a time gets the ports. While the first is running, a second serves nothing,
+	// and its controllers appear in the first one's metrics.
 	const disabled = "0"
 	o.PprofBindAddress = disabled
 	o.HealthProbeBindAddress = disabled

@@ -11,8 +11,8 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// expiryCollector is a Prometheus collector for the expiry time of a server's certificate. It gets
-// the current certificate on every scrape.
+// expiryCollector is a Prometheus collector for the expiry time of a server's certificate. It
+// fetches the current certificate on every scrape.
 type expiryCollector struct {
 	desc           *prometheus.Desc
 	getCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
@@ -36,7 +36,7 @@ func (c *expiryCollector) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
 
 // Collect reports nothing if there is no certificate.
 func (c *expiryCollector) Collect(ch chan<- prometheus.Metric) {
-	// A user's GetCertificate may panic if it uses the TLS connection, because there is none here.
+	// There is no TLS connection here, so a user's GetCertificate may panic if it relies on one.
 	defer func() { _ = recover() }()
 
 	leaf, err := leafCertificate(c.getCertificate)

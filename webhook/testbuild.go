@@ -9,8 +9,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/testbuild"
 )
 
-// adaptToTest changes the options so that the server listens where package operatortest expects it,
-// with the certificate that the test's API server trusts. See package testbuild.
+// adaptToTest overrides the options so that the server listens where package operatortest expects,
+// and uses a certificate that the test's API server trusts. See package testbuild.
 func (o *Options) adaptToTest() {
 	if o.disabled() {
 		return

@@ -49,7 +49,7 @@ func newEndpoint(
 	return endpoint{client}, err
 }
 
-// prepare adds the settings that all requests for event have in common.
+// prepare applies the settings that are common to all requests for event.
 func (e endpoint) prepare(r *rest.Request, event metav1.Object) *rest.Request {
 	return r.UseProtobufAsDefault().
 		Namespace(event.GetNamespace()).
@@ -69,8 +69,8 @@ func (e endpoint) patch(ctx context.Context, event metav1.Object, patch []byte) 
 	return e.prepare(e.client.Patch(types.StrategicMergePatchType), event).Name(event.GetName()).Body(patch).Do(ctx)
 }
 
-// unanswered reports whether a request failed without a status from the server. Only such a request
-// is worth retrying, because rest.Request has already retried if the server asked for that.
+// unanswered reports whether a request failed without a status from the server. Only these failures
+// are worth retrying, because rest.Request has already made any retries that the server asked for.
 func unanswered(err error) bool {
 	var status *apierrors.StatusError
 	return err != nil && !errors.As(err, &status)

@@ -22,21 +22,21 @@ import (
 
 // These values match those of client-go's event broadcaster.
 const (
-	// seriesEnd is how long a series lasts after its last event, and how often that is checked.
+	// seriesEnd is how long a series may be idle before it ends, and how often we check for that.
 	seriesEnd = 6 * time.Minute
 
 	// seriesPeriod is how often the counts of all series are sent. Sending them also keeps the
 	// stored events from expiring.
 	seriesPeriod = 30 * time.Minute
 
-	// An event is sent up to maxTries times. The pause between attempts is retryAfter, extended at
-	// random by up to the fraction retryJitter.
+	// An event is sent up to maxTries times. The delay between attempts is retryAfter, plus a random
+	// jitter of up to the fraction retryJitter.
 	maxTries    = 12
 	retryAfter  = 10 * time.Second
 	retryJitter = 0.25
 )
 
-// maxPending is how many events can be waiting to reach the server. It limits memory use during an
+// maxPending caps the number of events waiting to reach the server, to bound memory use during an
 // outage.
 const maxPending = 10_000
 
@@ -56,8 +56,8 @@ type series struct {
 	// first is the event that started the series. It is never modified.
 	first *eventsv1.Event
 
-	// sendLock is held (full) while a count is being sent, so that a lower count cannot overwrite a
-	// higher one.
+	// sendLock is a semaphore that serializes the sending of counts, so that a lower count cannot
+	// overwrite a higher one.
 	sendLock chan struct{}
 
 	// The remaining fields are guarded by seriesSender.mu.
@@ -68,9 +68,9 @@ type series struct {
 // A seriesSender sends events.k8s.io/v1 events. It follows the rules of client-go's tools/events,
 // which is not used here because it would link every API group into the binary.
 //
-// The first occurrence of an event creates an Event object, and the second turns that into a
-// series. Later occurrences only increase a count in memory, which is sent periodically and when
-// the series ends. Events are sent concurrently, so none waits for another.
+// The first occurrence of an event creates an Event object, and the second turns it into a series.
+// Later occurrences only increment an in-memory count, which is sent periodically and when the
+// series ends. Events are sent concurrently, so they don't block each other.
 type seriesSender struct {
 	api      endpoint
 	log      logr.Logger
@@ -84,8 +84,8 @@ type seriesSender struct {
 	pending, dropped int   // sends in progress, and sends dropped since the last report
 }
 
-// start starts the sender, which runs until ctx ends or stop is called. stop sends the remaining
-// counts, and waits for all requests.
+// start runs the sender in the background until ctx ends or stop is called. stop flushes the unsent
+// counts and waits for all requests to finish.
 func (s *seriesSender) start(ctx context.Context) (stop func()) {
 	stopping, cancel := context.WithCancel(ctx)
 	s.ctx, s.stopping, s.active = ctx, stopping, map[seriesKey]*series{}
@@ -140,8 +140,8 @@ func (s *seriesSender) pause(d time.Duration) bool {
 	}
 }
 
-// add counts event as a repetition if its series is active. Otherwise it sends the event, and
-// starts a new series.
+// add counts event as a repetition if its series is active. Otherwise it sends the event and starts
+// a new series.
 func (s *seriesSender) add(event *eventsv1.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,8 +170,9 @@ func (s *seriesSender) add(event *eventsv1.Event) {
 	}
 }
 
-// dispatch calls send in a new goroutine, up to maxTries times, until the server responds. If too
-// many events are pending, it sends nothing and returns false. The caller must hold s.mu.
+// dispatch calls send in a new goroutine and retries until the server responds, for at most
+// maxTries attempts. If too many events are pending, it sends nothing and returns false. The caller
+// must hold s.mu.
 func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 	if s.pending >= maxPending {
 		s.dropped++
@@ -188,7 +189,7 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 			if try == 1 {
 				s.log.Info("Could not send an event, will retry", "error", err.Error())
 			}
-			// A stop cuts the pause short, and leaves one last attempt.
+			// If the sender stops, the pause ends early and we make one last attempt.
 			s.pause(wait.Jitter(retryAfter, retryJitter))
 			err = send(r)
 		}
@@ -224,7 +225,7 @@ func (s *seriesSender) seen(r *series) eventsv1.EventSeries {
 	return r.seen
 }
 
-// finish sends the final count of r and forgets the series, if it has had no event for seriesEnd.
+// finish sends the final count of r and forgets the series, if it has been idle for seriesEnd.
 func (s *seriesSender) finish(r *series) {
 	seen := s.seen(r)
 	if time.Since(seen.LastObservedTime.Time) <= seriesEnd {
@@ -237,7 +238,7 @@ func (s *seriesSender) finish(r *series) {
 		s.logFailure(r, err)
 	}
 
-	// Keep the series if the server did not respond, or the event has occurred again meanwhile.
+	// Keep the series if the server didn't respond or the event has recurred in the meantime.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !unanswered(err) && r.seen.Count == seen.Count {

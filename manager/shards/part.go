@@ -17,11 +17,11 @@ import (
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
-// A part is the manager of one shard. It is the value that is passed to Options.Setup.
+// A part is the manager of one shard, and is what Options.Setup receives.
 //
-// Most kinds are divided, which means that each shard caches only its own share of the objects. To
-// widen a kind is to cache all of its objects in every shard instead. The router does that if an
-// object's events may concern an object in another shard.
+// Most kinds are "divided": each shard caches only its own share of the objects. "Widening" a kind
+// makes every shard cache all of its objects instead. The router widens a kind if an event for one
+// of its objects may concern an object in another shard.
 type part struct {
 	manager.Manager
 	replica       *replica
@@ -52,12 +52,12 @@ func (p *part) hasAll(kind schema.GroupKind) bool {
 	return p.widened[kind] || !p.replica.divides(kind, true)
 }
 
-// widen makes the cache hold all objects of a kind that is in neither Options.ByUID nor
+// widen makes the cache hold all objects of kind, which must be in neither Options.ByUID nor
 // Options.Whole.
 //
-// If the cache has already divided the kind, only a new manager can undo that. During Setup, widen
-// marks p as outdated, so that setUp starts over. After Setup, it is too late, and widen returns
-// false.
+// If the cache has already divided the kind, widening it requires a new manager. During Setup,
+// widen arranges that by marking p as outdated, so that setUp starts over. After Setup it is too
+// late, and widen returns false.
 func (p *part) widen(kind schema.GroupKind) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -70,8 +70,9 @@ func (p *part) widen(kind schema.GroupKind) bool {
 	return true
 }
 
-// setUp creates the manager of a shard, and calls Options.Setup to add the user's controllers.
-// holder is the identity for the shard's lease. The caller must hold the semaphore r.settingUp.
+// setUp creates a shard's manager and calls Options.Setup to add the user's controllers. holder is
+// the identity under which the shard's lease is held. The caller must hold the r.settingUp
+// semaphore.
 func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	lock, err := r.lockOf(shard, holder)
 	if err != nil {
@@ -112,11 +113,11 @@ func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	return p, nil
 }
 
-// indexes returns a cache with the field indexes that Options.Setup adds. The manager from
-// NewManager needs them for its own Lists.
+// indexes returns a cache with the field indexes that Options.Setup adds, so that Lists through the
+// manager from NewManager can use them too.
 //
-// The cache belongs to a template manager that is never started. The cache of a running shard would
-// not do, because a replica must serve webhooks even while it owns no shard.
+// The cache belongs to a template manager that is never started. We can't borrow a running shard's
+// cache, because a replica must serve webhooks even while it owns no shard.
 func (r *replica) indexes(ctx context.Context) (_ extension.Cache, err error) {
 	select {
 	case r.settingUp <- struct{}{}:

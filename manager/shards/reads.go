@@ -25,8 +25,8 @@ type (
 	cacheOnlyKey struct{}
 )
 
-// A dividedKind selects one shard's share of the objects of a kind, for that shard's cache. The
-// cache also notifies it of reads whose results may lack the objects of other shards.
+// A dividedKind is the selector that restricts a shard's cache to its share of a kind's objects.
+// The cache also notifies it of reads that may have missed objects in other shards.
 type dividedKind struct {
 	sharding.Selector
 	part  *part
@@ -37,8 +37,8 @@ type dividedKind struct {
 var _ extension.ShardObserver = (*dividedKind)(nil)
 
 // Missed is called when a Get finds no object in the cache. For a kind that is divided by UID, it
-// returns an error if another shard has the object, or if that cannot be ruled out. NotFound would
-// wrongly tell the caller that the object does not exist.
+// returns an error if the object is, or might be, in another shard, because NotFound would wrongly
+// tell the caller that the object does not exist.
 func (k *dividedKind) Missed(ctx context.Context, key client.ObjectKey) error {
 	if !k.byUID || ctx.Value(cacheOnlyKey{}) != nil {
 		return nil
@@ -52,30 +52,30 @@ func (k *dividedKind) Missed(ctx context.Context, key client.ObjectKey) error {
 	return err
 }
 
-// Listed warns the user about a List that lacks the objects of other shards. There is no warning
-// for a List in the event handler of an undivided kind: every shard receives that event, so
-// together they see all objects.
+// Listed warns the user that a List omits the objects of other shards. A List in the event handler
+// of an undivided kind is exempt, because every shard receives the event, and between them they see
+// all objects.
 func (k *dividedKind) Listed(ctx context.Context, namespace string) {
 	if namespace != "" && !k.byUID {
 		return // all objects of a namespace are in the same shard
 	}
 
 	if w, inHandler := ctx.Value(handlerKey{}).(*watch); !inHandler {
-		// Leave the logging to replica.report, because the caller may hold a lock of the logger.
+		// Leave the logging to replica.report, because the caller may hold one of the logger's locks.
 		k.part.replica.status.listed.LoadOrStore(k.gvk.Kind, true)
 	} else if k.part.layoutOf(w.gvk.GroupKind()).divided {
 		w.reportLoss()
 	}
 }
 
-// elsewhere lists the objects that match key on the API server, and returns the keys of those whose
-// UID assigns them to another shard. An empty key.Name matches all objects in the namespace.
+// elsewhere asks the API server for the objects that match key, and returns the keys of those whose
+// UIDs assign them to other shards. An empty key.Name matches all objects in the namespace.
 func (p *part) elsewhere(ctx context.Context, gvk schema.GroupVersionKind, key client.ObjectKey) (keys []client.ObjectKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 
-	// Use a List even for a single object. A cache needs only the verbs list and watch, so the
-	// operator may not be allowed to get.
+	// Use a List even for a single object. The operator may not have the get permission, because a
+	// cache requires only list and watch.
 	o := &client.ListOptions{Namespace: key.Namespace, Limit: 5000}
 	if key.Name != "" {
 		client.MatchingFields{metav1.ObjectNameField: key.Name}.ApplyToList(o)

@@ -36,21 +36,21 @@ type status struct {
 	listed   sync.Map // the set of kind names for which a List saw only one shard's objects
 	limiters sync.Map // subject -> *rate.Sometimes; see tell
 
-	// free holds the shards without an owner, and freeSince is when that list last changed. Only
-	// replica.report uses them.
+	// free lists the unowned shards, and freeSince is when the list last changed. Both are used only
+	// by replica.report.
 	free      []int
 	freeSince time.Time
 }
 
-// tell rate-limits a log message. It calls log at most once per interval for each subject, or only
-// once in all if interval is 0.
+// tell rate-limits a log message. For each subject, it calls log at most once per interval, or just
+// once if interval is 0.
 func (s *status) tell(subject string, interval time.Duration, log func()) {
 	limiter, _ := s.limiters.LoadOrStore(subject, &rate.Sometimes{First: 1, Interval: interval})
 	limiter.(*rate.Sometimes).Do(log)
 }
 
 // report is called after each survey of the leases. It logs why this replica is waiting, which
-// limitations apply, and which shards have no owner. It also updates the metric for the latter.
+// limitations apply and which shards are unowned, and updates the wherry_shards_unowned metric.
 func (r *replica) report(survey *survey) {
 	s := &r.status
 	if survey.conflict != "" {
@@ -80,7 +80,7 @@ func (r *replica) report(survey *survey) {
 		})
 	}
 
-	// Count the shards without an owner, unless this replica is not yet allowed to run any.
+	// Count the unowned shards, unless this replica isn't allowed to run any yet.
 	var free []int
 	for i, holder := range survey.holders {
 		if holder == "" && survey.admits() {
@@ -89,7 +89,7 @@ func (r *replica) report(survey *survey) {
 	}
 	unowned.WithLabelValues(r.leases.operator).Set(float64(len(free)))
 
-	// A shard has no owner during every handover, so log an error only if that state persists.
+	// Every handover leaves a shard briefly unowned, so log an error only if the state persists.
 	if !slices.Equal(free, s.free) {
 		s.free, s.freeSince = free, time.Now()
 	}
@@ -102,7 +102,7 @@ func (r *replica) report(survey *survey) {
 	}
 }
 
-// describe returns the shards for the debug page.
+// describe summarizes the shards for the debug page.
 func (r *replica) describe() []debugpage.Shard {
 	shards, survey := make([]debugpage.Shard, r.sharding.Count), r.latest.Load()
 	for i := range shards {
@@ -121,14 +121,14 @@ func (r *replica) describe() []debugpage.Shard {
 	return shards
 }
 
-// acquiredSince reports whether this replica acquired the shard after the survey began. The survey
-// may then still show the previous owner.
+// acquiredSince reports whether this replica acquired the shard after the survey began, in which
+// case the survey may still show the previous owner.
 func (r *replica) acquiredSince(survey *survey, shard int) bool {
 	acquiredAt, ok := r.status.acquired.Load(r.leaseName(shard))
 	return ok && survey != nil && !acquiredAt.(time.Time).Before(survey.began)
 }
 
-// describe returns the cache of a shard for the debug page.
+// describe summarizes the shard's cache for the debug page.
 func (p *part) describe() (process debugpage.Process) {
 	if c, ok := embedded.Find[extension.Describer[cache.KindContents]](p.GetCache()); ok {
 		process.Cache = c.Contents()

@@ -24,8 +24,8 @@ const (
 	// the review of an update contains two objects.
 	maxBody = 7 << 20
 
-	// maxHead is how many bytes at the start of an unreadable review are searched for its version
-	// and UID. API servers send those fields first.
+	// maxHead is how far into an unreadable review we search for its version and UID, which API
+	// servers send first.
 	maxHead = 512
 
 	// maxDiscarded is how much of an oversized review is read and discarded. A protobuf request of
@@ -38,9 +38,9 @@ const exclusionAdvice = "exclude it with the webhook's namespaceSelector or obje
 
 var defaultReviewType = metav1.TypeMeta{APIVersion: admissionv1.SchemeGroupVersion.String(), Kind: "AdmissionReview"}
 
-// ServeHTTP handles an AdmissionReview of version v1 or v1beta1. The HTTP status is 200 even if the
-// request is denied, or if the review is too large or too deeply nested to decode. For a request
-// that no API server would send, the status is 400, 408, 413 or 415.
+// ServeHTTP handles a v1 or v1beta1 AdmissionReview. It responds with HTTP status 200 even if the
+// request is denied or the review is too large or too deeply nested to decode. Requests that no API
+// server would send are rejected with status 400, 408, 413 or 415.
 func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	callerCtx := r.Context()
 	ctx := callerCtx
@@ -64,14 +64,14 @@ func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	req := Request{AdmissionRequest: *incoming.Request}
 	response := wh.Handle(ctx, req)
 	if callerCtx.Err() != nil {
-		// Only this line shows the timeout, because the metrics count the call as status 200. It
-		// omits the response, whose message can quote a password.
+		// The metrics count this call as a 200, so this message is the only trace of the timeout. Don't
+		// log the response, because its message can quote a password.
 		wh.logger(&req).Info("The API server stopped waiting for the webhook; after a timeout, the failurePolicy decides")
 	}
 	wh.write(w, http.StatusOK, incoming.TypeMeta, response)
 }
 
-// readReview decodes the body of r. On success, the Request of the result is not nil.
+// readReview decodes the body of r. On success, the review's Request is non-nil.
 func readReview(w http.ResponseWriter, r *http.Request) (*admissionv1.AdmissionReview, error) {
 	body, err := review.Read(w, r, maxBody)
 	if err != nil {
@@ -88,12 +88,12 @@ func readReview(w http.ResponseWriter, r *http.Request) (*admissionv1.AdmissionR
 	return incoming, nil
 }
 
-// refuse denies a review that could not be read. An ordinary user can cause such a review, for
-// example with an object full of "<" characters, each of which takes six bytes in JSON.
+// refuse denies a review that could not be read. An ordinary user can trigger this, for example
+// with an object full of "<" characters, each of which takes six bytes in JSON.
 //
-// The API server accepts a denial only if it has HTTP status 200 and the UID of the request. It
-// treats any other response as a failed call, and with failurePolicy Ignore it then admits the
-// object.
+// The API server honors a denial only if it carries HTTP status 200 and the request's UID. It
+// treats any other response as a failed call, which admits the object if the failurePolicy is
+// Ignore.
 func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) {
 	status := review.CodeOf(err)
 	reviewType, uid := identify(body.head)
@@ -112,13 +112,13 @@ func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) 
 	wh.write(w, status, reviewType, response)
 }
 
-// isPastLimit reports whether a review could not be read because of its size or
-// depth. The decoder has no error type for the depth.
+// isPastLimit reports whether a review was too large or too deeply nested to read. The latter is
+// recognized by its message, because the decoder has no error type for it.
 func isPastLimit(err error) bool {
 	return review.CodeOf(err) == http.StatusRequestEntityTooLarge || strings.Contains(err.Error(), "exceeded max depth")
 }
 
-// write sends response in an AdmissionReview of the given type, or of version v1 if that is empty.
+// write sends response in an AdmissionReview of type reviewType, which defaults to v1.
 func (wh *Webhook) write(w http.ResponseWriter, status int, reviewType metav1.TypeMeta, response Response) {
 	if reviewType == (metav1.TypeMeta{}) {
 		reviewType = defaultReviewType
@@ -130,7 +130,7 @@ func (wh *Webhook) write(w http.ResponseWriter, status int, reviewType metav1.Ty
 	review.Write(w, logger, status, admissionv1.AdmissionReview{TypeMeta: reviewType, Response: &response.AdmissionResponse})
 }
 
-// headRecorder keeps the first maxHead bytes that are read.
+// headRecorder remembers the first maxHead bytes that are read through it.
 type headRecorder struct {
 	io.ReadCloser
 	head []byte

@@ -12,8 +12,8 @@ const (
 	// noItem is the index for an item that has no counterpart in the old list.
 	noItem = -1
 
-	// maxSearchedLists is the number of nested list levels at which items are matched by content.
-	// It limits the cost, because each level encodes all the values below it again.
+	// maxSearchedLists is how many levels of nested lists are matched by content. It bounds the cost,
+	// because each level re-encodes all the values below it.
 	maxSearchedLists = 8
 )
 
@@ -29,8 +29,8 @@ func matchItems(before, after []any, depth int) []int {
 	if depth < maxSearchedLists && len(before) > 0 && len(before)+len(after) > 2 {
 		m.byKey(contentOf)
 		if len(before) == len(after) && slices.Contains(m.oldIndex, noItem) {
-			// The length is the same but some items differ, so they were probably changed in place.
-			// If one now equals a different old item, that is a coincidence. Start over.
+			// The lists are equally long but some items differ, so they were probably edited in place. Any
+			// match with a different old item is then a coincidence, so start over.
 			m = newMatching(before, after)
 		}
 	}
@@ -94,8 +94,9 @@ func (m *matching) byKey(keyOf func(any) string) {
 	}
 }
 
-// byPosition pairs the remaining items by their place after the previous pair. If that pair used
-// before[j], the next unpaired item of after gets before[j+1], unless that is taken.
+// byPosition pairs the remaining items by their position relative to the preceding pair. If that
+// pair used before[j], the next unpaired item of after is paired with before[j+1], unless it is
+// already taken.
 func (m *matching) byPosition() {
 	next := 0
 	for i := range m.after {

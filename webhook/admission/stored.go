@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// blameStored takes the error from decoding an object in req, and checks whether a value in the
-// stored object (req.OldObject) caused it. If so, it returns an error that says so, because the
-// user would otherwise look for the mistake in a manifest that may be correct. If not, it returns
-// err.
+// blameStored checks whether err, the error from decoding an object in req, was caused by a value
+// in the stored object (req.OldObject). If so, it returns an error that points to the stored
+// object, because the user would otherwise search a manifest that may well be correct. If not, it
+// returns err.
 //
 // scratch is an empty object of the webhook's type, which blameStored overwrites.
 func blameStored(err error, req Request, decoder Decoder, scratch runtime.Object) error {
@@ -29,7 +29,7 @@ func blameStored(err error, req Request, decoder Decoder, scratch runtime.Object
 		return err
 	}
 
-	// The stored object is to blame if it fails with the same error. That includes a patch of an
+	// The stored object is to blame if it fails with the same error. This also covers a patch to an
 	// unrelated field, where the new object inherits the bad value.
 	storedErr := decoder.DecodeRaw(req.OldObject, scratch)
 	if storedErr == nil || !strings.HasSuffix(err.Error(), storedErr.Error()) {

@@ -25,11 +25,11 @@ type certificate struct {
 	chainPEM, keyPEM []byte
 }
 
-// issue creates a certificate for hosts, and its CA. Both expire when lifetime has passed since
-// now, which is the API server's time.
+// issue creates a certificate for hosts, along with its CA. Both expire at now plus lifetime, where
+// now is the API server's time.
 func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate, error) {
-	// now may come from a proxy whose clock is ahead. So start the validity period at the local
-	// time if that is earlier, without moving its end.
+	// now may come from a proxy whose clock is fast, so if the local time is earlier, extend the
+	// validity period back to it. The expiry stays the same.
 	clockLead := max(0, time.Until(now))
 	validity := pki.Validity{Now: now.Add(-clockLead), Lifetime: clockLead + lifetime}
 
@@ -76,11 +76,11 @@ func (c *certificate) validAt(now time.Time) bool {
 	return c != nil && !now.Before(c.Leaf.NotBefore) && !now.After(c.Leaf.NotAfter)
 }
 
-// due reports whether c should be renewed, because less than a third of its life remains.
+// due reports whether c is due for renewal, meaning that less than a third of its life remains.
 //
-// Its life is the validity period without the backdating by pki.ClockSkew, but at most lifetime.
-// The cap is needed because a local clock that is behind makes the period start long before the
-// certificate was issued.
+// Its life is the validity period minus the pki.ClockSkew backdating, capped at lifetime. The cap
+// matters if the local clock is slow, because the period then starts long before the certificate
+// was issued.
 func (c *certificate) due(now time.Time, lifetime time.Duration) bool {
 	return c.Leaf.NotAfter.Sub(now) < min(lifetime, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-pki.ClockSkew)/3
 }
@@ -98,8 +98,7 @@ func (c *certificate) hosts() []string {
 	return hosts
 }
 
-// unexpired parses the PEM certificates in text, and returns those that have not expired. It
-// ignores parse errors.
+// unexpired returns the unexpired certificates in the PEM data in text, ignoring parse errors.
 func unexpired(text []byte, now time.Time) []*x509.Certificate {
 	all, _ := cert.ParseCertsPEM(text)
 	return slices.DeleteFunc(all, func(c *x509.Certificate) bool { return now.After(c.NotAfter) })

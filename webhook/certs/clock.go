@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// clockTolerance is the precision of the offset between the two clocks. Smaller differences are
-// ignored, because a Date header has only whole seconds, and takes time to arrive.
+// clockTolerance is the granularity of the offset between the two clocks. Smaller differences are
+// ignored, because a Date header is only accurate to the second and takes time to arrive.
 const clockTolerance = time.Minute
 
-// A serverClock estimates the API server's time from the Date header of its responses. The API
-// server verifies the webhook certificate, so its clock decides whether the certificate is valid.
-// Until a Date header has arrived, a serverClock shows the local time.
+// A serverClock estimates the API server's time from the Date headers of its responses. That is the
+// clock that matters, because it is the API server that verifies the webhook certificate. Until the
+// first Date header arrives, a serverClock reports the local time.
 type serverClock struct {
 	ahead atomic.Int64 // a time.Duration: how far the API server's clock is ahead of the local one
 }
@@ -24,7 +24,7 @@ func (c *serverClock) offset() time.Duration { return time.Duration(c.ahead.Load
 
 func (c *serverClock) now() time.Time { return time.Now().Add(c.offset()) }
 
-// wrap returns a transport whose responses set the clock.
+// wrap returns a transport that sets the clock from the responses it receives.
 func (c *serverClock) wrap(next http.RoundTripper) http.RoundTripper { return &dateReader{next, c} }
 
 // dateReader is an http.RoundTripper that updates clock from the Date header of each response.

@@ -1,33 +1,33 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package certs gives a webhook server its certificate without cert-manager. The certificate is
-// stored in a Secret, and all replicas serve it from memory. Its CA is written into the webhook
-// configurations and CRDs that call the server. The package needs neither caches nor leader
+// Package certs provisions a webhook server's certificate without cert-manager. It stores the
+// certificate in a Secret, serves it from memory in every replica, and injects its CA into the
+// webhook configurations and CRDs that call the server. It relies on neither caches nor leader
 // election.
 //
-// The operator needs the RBAC verbs get, create and update on the Secret, and get and patch on
-// those webhook configurations and CRDs. If it may also watch them, it restores a removed CA at
-// once instead of within ten seconds.
+// The operator's role must grant get, create and update on the Secret, and get and patch on those
+// webhook configurations and CRDs. If it also grants watch on the latter, a removed CA is restored
+// immediately rather than within ten seconds.
 //
-// Permission to patch a mutating webhook configuration is nearly as powerful as being an
-// administrator, because it allows adding a webhook that changes any object. With cert-manager, an
-// operator does not need that permission.
+// Be aware that permission to patch a mutating webhook configuration is nearly equivalent to
+// administrator access, because its holder can add a webhook that modifies any object. An operator
+// that uses cert-manager does not need this permission.
 //
 // # A CA that somebody has removed
 //
-// Webhook calls fail when the CA is removed from caBundle, as a GitOps tool may do. Normally, the
-// failures are brief. If the role does not allow the operator to read or patch the object, the CA
-// stays missing, and the calls keep failing. The replicas then log the error and keep trying, but
-// they still report that they are ready.
+// If something, such as a GitOps tool, removes the CA from a caBundle, webhook calls fail until it
+// is restored, which normally happens quickly. However, if the operator's role does not let it read
+// or patch the object, the CA stays missing and the calls keep failing. In that case the replicas
+// log the error and keep retrying, but still report themselves as ready.
 //
 // # A renewal that fails
 //
 // Until the renewal succeeds, the replicas keep serving the old certificate for as long as it is
-// valid. They do so even after a restart.
+// valid, even across restarts.
 //
 // # An object that does not exist yet
 //
-// A webhook configuration or CRD that does not exist yet does not keep a replica from becoming
-// ready. The replica starts without that object, and adds the CA when the object is created.
+// A missing webhook configuration or CRD does not prevent a replica from becoming ready. The
+// replica starts without it and injects the CA once the object is created.
 package certs

@@ -16,38 +16,38 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// Options say where the certificate is kept, and who must trust it.
+// Options specify where the certificate is stored and which objects must trust it.
 type Options struct {
 	// Namespace is the namespace of the Secret and the Service. It defaults to the pod's namespace.
 	Namespace string
 
-	// Secret is the name of the Secret that stores the certificate. The Secret is created if it
-	// does not exist, and rejected if it holds someone else's certificate. Deleting the Secret
-	// renews the certificate.
+	// Secret is the name of the Secret that stores the certificate. The Secret is created if it does
+	// not exist, and rejected if it holds someone else's certificate. To force a renewal, delete the
+	// Secret.
 	//
-	// To move from cert-manager to this package, remove cert-manager's inject-ca-from annotations
-	// from your manifests, and name a new Secret here.
+	// To migrate from cert-manager, remove its inject-ca-from annotations from your manifests and
+	// specify a new Secret here.
 	Secret string
 
 	// Service is the name of the Service through which the API server calls the webhooks.
 	Service string
 
-	// Hosts are further DNS names or IP addresses, for webhooks that are called by URL.
+	// Hosts lists additional DNS names or IP addresses, for webhooks that are called by URL.
 	Hosts []string
 
-	// These fields name the objects into which the CA is written. Within each object, only the
-	// webhooks that call Service or one of Hosts receive the CA. An object that does not exist yet
-	// receives the CA when it is created.
+	// These fields name the objects to inject the CA into. Within each object, only the webhooks that
+	// call Service or one of Hosts are updated. If an object does not exist yet, the CA is injected
+	// once it is created.
 	MutatingWebhookConfigurations, ValidatingWebhookConfigurations, CustomResourceDefinitions []string
 
 	// Lifetime is how long a certificate and its CA are valid. Both are renewed after two thirds of
-	// that time. The default is a year. The minimum, meant for tests, is 30 seconds.
+	// that time. It defaults to a year and must be at least 30 seconds, a minimum intended for tests.
 	Lifetime time.Duration
 }
 
 const minLifetime = 30 * time.Second
 
-// complete sets the defaults and checks the result.
+// complete applies the defaults and validates the result.
 func (o *Options) complete() error {
 	o.Lifetime = cmp.Or(o.Lifetime, 365*24*time.Hour)
 	switch {
@@ -74,7 +74,7 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// readNamespace returns the pod's namespace from a file of its service account.
+// readNamespace reads the pod's namespace from the given service account file.
 func readNamespace(file string) (string, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
@@ -95,13 +95,13 @@ func (o *Options) hosts() []string {
 // durations below, it shrinks with a short Lifetime, so that a renewal still finishes in time.
 func (o *Options) interval() time.Duration { return min(10*time.Second, o.Lifetime/100) }
 
-// retryInterval is the time before the first retry after a failure.
+// retryInterval returns the delay before the first retry after a failure.
 func (o *Options) retryInterval() time.Duration { return o.interval() / 10 }
 
 // leadTime is how long a new CA is published before its certificate is served, so that every API
 // server has time to load the CA.
 func (o *Options) leadTime() time.Duration { return min(time.Minute, o.Lifetime/10) }
 
-// overlap is how long the old CA stays trusted after a renewal, for the sake of replicas that have
-// not read the new certificate yet.
+// overlap is how long the old CA remains trusted after a renewal, because some replicas may not
+// have read the new certificate yet.
 func (o *Options) overlap() time.Duration { return min(time.Hour, o.Lifetime/10) }

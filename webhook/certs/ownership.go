@@ -21,9 +21,9 @@ const conversionCA = `{"f:spec":{"f:conversion":{"f:webhook":{"f:clientConfig":{
 // disownCAs removes the field manager of the caBundle from each CRD, so that the CRD can be rolled
 // back to a release without a conversion webhook.
 //
-// A server-side apply of such a release would keep a caBundle that has another manager, and the API
-// server would reject the resulting CRD. A caBundle without a manager is removed together with its
-// webhook, and survives any other apply.
+// If the caBundle had another manager, a server-side apply of the older release would preserve it,
+// and the API server would reject the resulting CRD. An unmanaged caBundle is removed along with
+// its webhook, but survives any other apply.
 func (k *keeper) disownCAs(ctx context.Context) (errs error) {
 	ctx, cancel := context.WithTimeout(ctx, syncLimit)
 	defer cancel()
@@ -37,15 +37,15 @@ func (k *keeper) disownCAs(ctx context.Context) (errs error) {
 	return errs
 }
 
-// disownCA removes the managedFields entries of t that own only the caBundle. This cannot be part
-// of the patch that writes the CA, because the writer of a field always becomes its manager.
+// disownCA removes the managedFields entries of t that own only the caBundle. This takes a separate
+// patch, because whoever writes the CA always becomes its manager.
 func (t *target) disownCA(ctx context.Context, c client.Writer) error {
 	configs, _ := t.clientConfigs(t.object)
 	managers := t.object.GetManagedFields()
 	otherManagers := slices.DeleteFunc(slices.Clone(managers), managesOnlyTheCA)
 
-	// There is nothing to do if t does not call this server, or has no such entry. Nor can the last
-	// entry be removed, because the API server ignores a patch that leaves no manager.
+	// There is nothing to do if t doesn't call this server or has no caBundle-only entry. We also
+	// can't remove the last entry, because the API server ignores a patch that leaves no manager.
 	if len(configs) == 0 || len(otherManagers) == len(managers) || len(otherManagers) == 0 {
 		return nil
 	}

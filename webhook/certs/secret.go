@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// These are the Secret's data keys in addition to tls.crt and tls.key, and its annotation.
+// The Secret's annotation, and its data keys other than tls.crt and tls.key.
 const (
 	trustedKey   = "ca.crt"   // all CAs that the targets must trust
 	nextChainKey = "next.crt" // during a renewal, the new certificate and its CA
@@ -34,8 +34,8 @@ type state struct {
 	trusted []*x509.Certificate // CAs to keep publishing, such as that of the previous certificate
 }
 
-// stateOf decodes secret, and leaves out certificates that are damaged or not valid at now. It
-// returns errForeignSecret if the Secret holds certificate data that this package did not write.
+// stateOf decodes secret, skipping certificates that are damaged or not valid at now. It returns
+// errForeignSecret if the Secret holds certificate data that this package did not write.
 func stateOf(secret *corev1.Secret, now time.Time) (state, error) {
 	data := secret.Data
 	if !metav1.HasAnnotation(secret.ObjectMeta, ownedMark) &&
@@ -64,7 +64,7 @@ func (s *state) cas() []byte {
 }
 
 // certificateFor returns the certificate to serve for hosts, or nil if none covers them all. It
-// returns the next certificate ahead of time if calls would fail with the current one.
+// switches to the next certificate early if calls would fail with the current one.
 func (s *state) certificateFor(hosts []string) *certificate {
 	for _, c := range []*certificate{s.current, s.next} {
 		if c.covers(hosts) {
@@ -74,7 +74,7 @@ func (s *state) certificateFor(hosts []string) *certificate {
 	return nil
 }
 
-// writeTo stores s in secret, and leaves unrelated keys as they are.
+// writeTo stores s in secret, preserving unrelated keys.
 func (s *state) writeTo(secret *corev1.Secret) {
 	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, ownedMark, "true")
 	if secret.Data == nil {
@@ -98,19 +98,19 @@ func (s *state) writeTo(secret *corev1.Secret) {
 //  2. After o.leadTime, make that certificate the current one.
 //  3. After o.overlap, stop trusting the old CA.
 //
-// publishedFor is how long every target has had the CAs of s. served is the certificate that this
-// replica is serving, or nil.
+// publishedFor is how long the CAs of s have been present in every target. served is the
+// certificate that this replica is serving, or nil.
 func (s *state) advance(o *Options, now time.Time, publishedFor time.Duration, served *certificate) (err error) {
 	switch newest := cmp.Or(s.next, s.current); {
 	case s.current == nil && served.validAt(now):
-		// The Secret was deleted or damaged. Keep the served certificate during an ordinary
-		// renewal, so that the webhooks are not interrupted.
+		// The Secret was deleted or damaged. To avoid interrupting the webhooks, keep serving the same
+		// certificate and replace it through an ordinary renewal.
 		s.current = served
 		s.next, err = issue(o.hosts(), now, o.Lifetime)
 	case s.current == nil:
 		s.current, err = issue(o.hosts(), now, o.Lifetime)
 	case !newest.covers(o.hosts()):
-		// The options have a new host. Include the old hosts too, because other replicas still need
+		// A host was added to the options. Cover the old hosts too, because other replicas still need
 		// them during a rolling update.
 		s.next, err = issue(slices.Concat(s.current.hosts(), newest.hosts(), o.hosts()), now, o.Lifetime)
 	case s.next != nil:

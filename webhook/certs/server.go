@@ -24,8 +24,8 @@ import (
 // NewServer returns a webhook server that creates and renews its own certificate, for use as
 // manager.Options.WebhookServer. If server.Port is negative, nothing is served or created.
 //
-// The server sends no request before it is started. It begins to serve once the objects named in o
-// trust a valid certificate, and fails if that takes more than two minutes.
+// The server makes no API requests until it is started. It begins serving once the objects named in
+// o trust a valid certificate, and fails if that takes more than two minutes.
 func NewServer(config *rest.Config, server webhook.Options, o Options) (webhook.Server, error) {
 	if server.Port < 0 {
 		return webhook.NewServer(server), nil
@@ -81,14 +81,14 @@ type renewingServer struct {
 	running atomic.Bool
 
 	mu sync.Mutex
-	// trusted is closed once the targets trust the served certificate. It is replaced when Start
-	// returns, so that the server can be started again. It is guarded by mu.
+	// trusted is closed once the targets trust the served certificate, and replaced when Start returns
+	// so that the server can be restarted. It is guarded by mu.
 	trusted chan struct{}
 }
 
-// WaitForConversions waits until the targets trust the served certificate, and returns false if ctx
-// ends first. A manager calls it before starting its caches and controllers, whose requests may
-// need the webhooks.
+// WaitForConversions blocks until the targets trust the served certificate, and returns false if
+// ctx ends first. A manager calls it before starting its caches and controllers, because their
+// requests may depend on the webhooks.
 func (s *renewingServer) WaitForConversions(ctx context.Context) bool {
 	s.mu.Lock()
 	trusted := s.trusted
@@ -120,7 +120,7 @@ func (s *renewingServer) Start(ctx context.Context) error {
 	resetTrusted := s.markTrusted()
 	defer resetTrusted()
 
-	// Run the keeper until the server returns. The deferred calls cancel it, and then wait for it.
+	// Run the keeper until the server returns. The deferred calls cancel it and wait for it to exit.
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)

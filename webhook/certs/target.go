@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// A target is a webhook configuration or a CRD into which the CAs are written. The object is kept
-// unstructured, so that a write preserves fields that only newer API servers know.
+// A target is a webhook configuration or CRD that the CAs are injected into. The object is kept
+// unstructured so that writes preserve fields known only to newer API servers.
 type target struct {
 	kind    metav1.TypeMeta
 	name    string
@@ -47,8 +47,8 @@ func targetsOf(o *Options) (all []*target) {
 
 func (t *target) String() string { return t.kind.Kind + " " + t.name }
 
-// read refreshes t.object. A CRD can be megabytes in size, so read first fetches only the metadata,
-// and downloads the whole object only if its resourceVersion has changed.
+// read refreshes t.object. Because a CRD can run to megabytes, it fetches the metadata first and
+// downloads the whole object only if the resourceVersion has changed.
 func (t *target) read(ctx context.Context, c client.Reader) error {
 	key, metadata := client.ObjectKey{Name: t.name}, &metav1.PartialObjectMetadata{TypeMeta: t.kind}
 	if version := t.object.GetResourceVersion(); version != "" && c.Get(ctx, key, metadata) == nil && metadata.ResourceVersion == version {
@@ -70,8 +70,7 @@ func (t *target) keep(obj *unstructured.Unstructured) {
 }
 
 // clientConfigs returns the clientConfig of each webhook in obj that calls this server, and the
-// number of webhooks that call other servers. The maps are not copies, so changing them changes
-// obj.
+// number of webhooks that call other servers. The maps alias obj, so modifying them modifies obj.
 func (t *target) clientConfigs(obj *unstructured.Unstructured) (ours []map[string]any, others int) {
 	// A webhook configuration has a list of webhooks, whereas a CRD has at most one.
 	hooks, _ := obj.Object["webhooks"].([]any)
@@ -127,7 +126,7 @@ func (t *target) trusted(now time.Time) (all []*x509.Certificate) {
 	return all
 }
 
-// distrusts reports whether any webhook in t calls this server, but lacks the CA of c.
+// distrusts reports whether any webhook in t calls this server without trusting the CA of c.
 func (t *target) distrusts(c *certificate, now time.Time) bool {
 	configs, _ := t.clientConfigs(t.object)
 	return slices.ContainsFunc(configs, func(config map[string]any) bool {
@@ -135,8 +134,9 @@ func (t *target) distrusts(c *certificate, now time.Time) bool {
 	})
 }
 
-// publish sets the caBundle to cas in each webhook that calls this server. It sends a patch only if
-// a caBundle differed. The patch fails with a conflict if the object has changed since it was read.
+// publish sets the caBundle to cas in each webhook that calls this server, and skips the patch if
+// they all match already. The patch fails with a conflict if the object has changed since it was
+// read.
 func (t *target) publish(ctx context.Context, c client.Writer, cas []byte) (differed bool, err error) {
 	obj, caBundle := t.object.DeepCopy(), base64.StdEncoding.EncodeToString(cas)
 	configs, _ := t.clientConfigs(obj)

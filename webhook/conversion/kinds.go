@@ -31,7 +31,7 @@ func (wh *webhook) converts(gvk schema.GroupVersionKind) bool {
 		return true
 	}
 
-	// Some APIs give their lists conversion methods too, but a list has no CRD.
+	// Skip lists. Some APIs define conversion methods on them too, but a list has no CRD.
 	obj, err := wh.scheme.New(gvk)
 	_, isSpoke := obj.(conversion.Convertible)
 	return err == nil && isSpoke && !meta.IsListType(obj)

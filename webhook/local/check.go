@@ -23,12 +23,12 @@ import (
 	"github.com/wherry-dev/wherry/webhook"
 )
 
-// checkTimeout limits the reading of one CRD.
+// checkTimeout is the timeout for reading one CRD.
 const checkTimeout = 10 * time.Second
 
-// warnAboutConversions logs each kind that this process can convert, unless its CRD calls this
-// process. Without a conversion webhook, the API server only changes an object's apiVersion. It
-// then prunes the fields that the other version does not have, and reports success.
+// warnAboutConversions logs an error for each kind that this process can convert but whose CRD does
+// not call this process. Without a conversion webhook, the API server merely changes an object's
+// apiVersion, prunes the fields that the other version lacks, and reports success.
 func (w *Webhooks) warnAboutConversions(ctx context.Context) {
 	for _, kind := range convertedKinds(w.Server) {
 		crd, err := w.readCRD(ctx, kind)
@@ -60,7 +60,8 @@ func convertedKinds(server webhook.Server) []schema.GroupKind {
 	return nil
 }
 
-// readCRD returns the CRD of kind. It bypasses the cache, which would need the verbs list and watch.
+// readCRD returns the CRD of kind. It bypasses the cache, which would require permission to list
+// and watch CRDs.
 func (w *Webhooks) readCRD(ctx context.Context, kind schema.GroupKind) (*unstructured.Unstructured, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

@@ -18,8 +18,8 @@ func Check(review Typed, group, kind string, versions ...string) error {
 	return checkKind(review, group, kind, versions)
 }
 
-// Send sends a JSON body with the given status, and reports whether the body could be written. If
-// not, the server may still be reading body, so the caller must not modify it.
+// Send responds with the given status and JSON body, and reports whether the body could be written.
+// If it returns false, the server may still be reading body, so the caller must not modify it.
 //
 // Deprecated: Use [Write], which also encodes the review.
 func Send(w http.ResponseWriter, log logr.Logger, status int, body []byte) (taken bool) {

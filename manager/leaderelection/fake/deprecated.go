@@ -17,9 +17,9 @@ import (
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
-// LeaseServer is an in-memory API server for Leases, to be used as the transport of a client. It
-// supports get, create and update, and rejects an update that does not have the current
-// resourceVersion. The zero value is a server without leases.
+// LeaseServer is an in-memory API server for Leases, for use as a client's transport. It supports
+// get, create and update, and rejects updates that lack the current resourceVersion. The zero value
+// is an empty server.
 //
 // Deprecated: Use [servertest.Server].
 type LeaseServer struct {
@@ -29,7 +29,7 @@ type LeaseServer struct {
 	writes  []Write
 }
 
-// Write is a write that a [LeaseServer] has stored.
+// Write records a write that a [LeaseServer] has stored.
 //
 // Deprecated: Use [servertest.Server.Requests].
 type Write struct {
@@ -39,7 +39,7 @@ type Write struct {
 
 var leaseKind = coordinationv1.SchemeGroupVersion.WithKind("Lease")
 
-// lock locks s.mu, and creates the underlying server on first use.
+// lock acquires s.mu and creates the underlying server on first use.
 func (s *LeaseServer) lock() {
 	s.mu.Lock()
 	if s.server == nil {
@@ -69,7 +69,7 @@ func (s *LeaseServer) Put(lease *coordinationv1.Lease) {
 	s.server.Put(lease.DeepCopy())
 }
 
-// Writes returns what clients have written, oldest first.
+// Writes returns the writes that clients have made, oldest first.
 func (s *LeaseServer) Writes() []Write {
 	s.lock()
 	defer s.mu.Unlock()

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	// maxReason limits the characters of a reason, which is cached and can quote the caller's input.
+	// maxReason caps the characters in a reason, because it is cached and can quote the caller's
+	// input.
 	maxReason = 1000
 
-	// minSecret is the length from which a part of a token is redacted. Shorter parts would match
-	// ordinary words.
+	// minSecret is the shortest token segment that is redacted. Shorter segments would match ordinary
+	// words.
 	minSecret = 8
 
 	redacted = "[redacted]"
@@ -29,13 +30,14 @@ type identity struct {
 	reason string                     // why the token was rejected; safe to log
 }
 
-// rejection returns the identity of a rejected token. The API server passes on the errors of its
-// authenticators, and one of those may quote the token or a part of it, such as a JWT's signature.
+// rejection returns the identity of a rejected token, with the token redacted from reason. The API
+// server relays its authenticators' errors, which may quote all or part of the token, such as a
+// JWT's signature.
 func rejection(reason, token string) identity {
 	reason = strings.ReplaceAll(reason, strconv.Quote(token), redacted)
 	reason = strings.ReplaceAll(reason, token, redacted)
 
-	// A JWT has three parts. The limit keeps the work small for a long token with many dots.
+	// A JWT has three parts. Splitting no further bounds the work for a long token with many dots.
 	for _, part := range strings.SplitN(token, ".", 3) {
 		if len(part) >= minSecret {
 			reason = strings.ReplaceAll(reason, part, redacted)

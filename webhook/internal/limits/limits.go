@@ -5,9 +5,9 @@ package limits
 
 import "fmt"
 
-// These are the limits for one Kubernetes object. To exceed a count within the 1.5 MiB that etcd
-// stores, an object would have to average less than 2 bytes per value, 4 per list item, or 8 per
-// object in a list. So a storable object does that only if its items are nearly empty.
+// These limits apply to a single Kubernetes object. An object that fits in etcd's 1.5 MiB can
+// exceed one of the counts only if its items are nearly empty: it would have to average less than 2
+// bytes per value, 4 per list item, or 8 per object in a list.
 const (
 	maxLevels = 256       // nesting depth
 	maxValues = 1_000_000 // fields and list items together
@@ -18,9 +18,9 @@ const (
 	maxAllItems = 400_000
 )
 
-// Check returns an error if the JSON in text exceeds a limit. objects is the number of Kubernetes
-// objects that text may hold, and multiplies each limit. subject names the text at the start of the
-// error message.
+// Check returns an error if the JSON in text exceeds a limit. Each limit is multiplied by objects,
+// the number of Kubernetes objects that text may hold. The error message begins with subject, which
+// should describe the text.
 //
 // Check does not validate text, and stops as soon as a limit is exceeded.
 func Check(subject string, text []byte, objects int) error {
@@ -54,8 +54,8 @@ func Check(subject string, text []byte, objects int) error {
 			}
 		}
 
-		// Every value that is not a field is a list item. A field is counted only at its colon, so
-		// take the difference at the end of a value, where both counts are up to date.
+		// Every value that is not a field is a list item. Fields aren't counted until their colon, so
+		// compare the counts at the end of a value, where both are up to date.
 		if (c == ',' || c == ']') && values-fields > objects*maxAllItems {
 			return exceeded(objects*maxAllItems, "list items")
 		}

@@ -15,12 +15,12 @@ func HasLongPath(text []byte, maxLength, maxDepth int) bool {
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
-			// Treat every string as a key. After a string value, a comma resets segmentLength
-			// before it is used.
+			// It is safe to treat every string as a key, because after a string value, a comma resets
+			// segmentLength before it is used.
 			end := endOfString(text, i)
 			segmentLength, i = end-i, end
 		case ',':
-			// Assume that a list item follows. In an object, the next key corrects that.
+			// Assume that a list item follows. In an object, the next key overwrites this guess.
 			segmentLength = indexLength
 		case '{', '[':
 			pathLength := stack[len(stack)-1] + segmentLength
