@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command podcount labels each ReplicaSet with the number of its pods. It changes nothing else, so
-// it can run beside the controller that manages those pods.
+// it can run alongside the controller that manages those pods.
 package main
 
 import (

@@ -20,19 +20,19 @@ import (
 	"github.com/wherry-dev/wherry/webhook/local"
 )
 
-// config has everything that the operator takes from the flags and the kubeconfig.
+// config holds everything that the operator reads from its flags and the kubeconfig.
 type config struct {
 	*settings // the values of the flags
 
 	rest    *rest.Config // how to reach the API server
 	options ctrl.Options // for the manager
 
-	// localWebhooks makes an API server on this machine call the webhooks. It is nil if that is not
+	// localWebhooks points an API server on this machine at the webhooks. It is nil if that is not
 	// needed.
 	localWebhooks *local.Webhooks
 }
 
-// loadConfig reads the flags and the kubeconfig, and sets the logger.
+// loadConfig reads the flags and the kubeconfig, and sets up logging.
 func loadConfig() (*config, error) {
 	set, err := newSettings(flag.CommandLine, os.Args[1:])
 	if err != nil {

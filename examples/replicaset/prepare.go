@@ -17,10 +17,10 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// connectTimeout limits the requests to the API server before the manager starts.
+// connectTimeout is the deadline for the API requests that are made before the manager starts.
 const connectTimeout = 10 * time.Second
 
-// errNoResponse is the cause of a request that connectTimeout has ended.
+// errNoResponse is the cancellation cause when connectTimeout expires.
 var errNoResponse = fmt.Errorf("no response within %v", connectTimeout)
 
 // prepareCluster checks the cluster before the manager starts. With --sample, it also creates the
@@ -29,7 +29,7 @@ func prepareCluster(ctx context.Context, mgr manager.Manager, cfg *config) error
 	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, errNoResponse)
 	defer cancel()
 
-	// The cache is not started yet, so only the API reader can read.
+	// Use the API reader, because the cache hasn't started yet.
 	err := checkCluster(ctx, mgr.GetAPIReader(), cfg.force)
 	if err == nil && cfg.sample {
 		err = addSample(ctx, mgr)
@@ -37,10 +37,10 @@ func prepareCluster(ctx context.Context, mgr manager.Manager, cfg *config) error
 	return adviseIfUnreachable(cfg.rest.Host, err)
 }
 
-// checkCluster returns an error if the API server does not respond. Unless force is set, it also
-// returns one if another ReplicaSet controller runs, because the two would fight over the pods.
+// checkCluster verifies that the API server responds. Unless force is set, it also verifies that no
+// other ReplicaSet controller is running, because the two would fight over the pods.
 func checkCluster(ctx context.Context, live client.Reader, force bool) error {
-	// Without this request, the manager would wait for an API server that does not run.
+	// Fail fast if the API server is down. Otherwise the manager would sit and wait for it.
 	err := live.List(ctx, &appsv1.ReplicaSetList{}, client.Limit(1))
 	if err != nil || force {
 		return err
@@ -49,8 +49,8 @@ func checkCluster(ctx context.Context, live client.Reader, force bool) error {
 	return reconciler.CheckNoOtherController(ctx, live)
 }
 
-// adviseIfUnreachable adds advice to a network error or a timeout. It returns any other error, and
-// nil, unchanged.
+// adviseIfUnreachable adds troubleshooting advice to a network error or timeout. Any other value,
+// including nil, is returned unchanged.
 func adviseIfUnreachable(host string, err error) error {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		return err // the server has responded

@@ -10,11 +10,11 @@ import (
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 
-// runShards takes the place of run if several replicas share the work.
+// runShards replaces run when several replicas share the work.
 //
-// The namespaces are divided into shards. For each shard that this replica takes, the outer manager
-// creates an inner one with its own cache, and passes it to addController. Health probes and
-// webhooks belong to the outer manager.
+// The namespaces are divided into shards. For each shard that this replica acquires, the outer
+// manager creates an inner manager with its own cache and passes it to addController. Health probes
+// and webhooks belong to the outer manager.
 func runShards(ctx context.Context, cfg *config) error {
 	mgr, err := shards.NewManager(cfg.rest, cfg.options, shards.Options{
 		Count: cfg.shards,
@@ -24,14 +24,14 @@ func runShards(ctx context.Context, cfg *config) error {
 		return err
 	}
 
-	// There is no readiness check for a cache, because each shard waits for its own.
+	// No readiness check is needed for the caches, because each shard waits for its own to sync.
 	err = mgr.AddHealthzCheck("ping", healthz.Ping)
 	if err != nil {
 		return err
 	}
 
-	// The webhooks are called for the pods of all shards. This replica does not cache all their
-	// ReplicaSets, so the webhooks read from the API server.
+	// The webhooks read from the API server, because they are called for the pods of all shards and
+	// this replica doesn't cache all of their ReplicaSets.
 	err = addWebhooks(mgr, mgr.GetAPIReader(), cfg)
 	if err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 // certificateMargin is how long before its certificate expires a replica becomes unready.
 const certificateMargin = time.Hour
 
-// addWebhooks adds the webhooks for pods and their readiness checks, unless webhooks are disabled.
-// The webhooks read a pod's ReplicaSet through replicaSets.
+// addWebhooks registers the pod webhooks and their readiness checks, unless webhooks are disabled.
+// The webhooks use replicaSets to look up a pod's ReplicaSet.
 func addWebhooks(mgr manager.Manager, replicaSets client.Reader, cfg *config) error {
 	server := cfg.options.WebhookServer
 	if server == nil {
@@ -29,16 +29,16 @@ func addWebhooks(mgr manager.Manager, replicaSets client.Reader, cfg *config) er
 		return err
 	}
 
-	// A Service sends requests only to ready replicas. So a replica is ready only while its webhook
-	// server is listening and has a valid certificate.
+	// A Service routes requests only to ready replicas, so report ready only while the webhook server
+	// is listening and has a valid certificate.
 	errs := []error{mgr.AddReadyzCheck("webhooks", server.StartedChecker())}
 	if own, ok := server.(*webhook.DefaultServer); ok {
 		certificateIsValid := own.CertificateChecker(certificateMargin)
 		errs = append(errs, mgr.AddReadyzCheck("webhook-certificate", certificateIsValid))
 	}
 
-	// An API server on this machine cannot reach the webhooks through a Service, so it needs their
-	// local address.
+	// An API server on this machine can't reach the webhooks through a Service, so give it their local
+	// address.
 	if cfg.localWebhooks != nil {
 		cfg.localWebhooks.Client = mgr.GetClient()
 		errs = append(errs, mgr.Add(cfg.localWebhooks))

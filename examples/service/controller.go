@@ -17,7 +17,8 @@ import (
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// newManager returns a manager that opens no port. The controller and the handler share its cache.
+// newManager returns a manager that listens on no ports. The controller and the HTTP handler share
+// its cache.
 func newManager(config *rest.Config) (manager.Manager, error) {
 	noMetrics := metricsserver.Options{BindAddress: "0"}
 	mgr, err := manager.New(config, manager.Options{Metrics: noMetrics})
@@ -34,8 +35,8 @@ func newManager(config *rest.Config) (manager.Manager, error) {
 // failureLogger logs the pods that have failed.
 type failureLogger struct{ client.Reader }
 
-// Reconcile logs the pod if it has failed. It runs after each change of a pod, so one pod can be
-// logged several times.
+// Reconcile logs the pod if it has failed. It runs whenever a pod changes, so the same pod can be
+// logged more than once.
 func (r failureLogger) Reconcile(
 	ctx context.Context, req reconcile.Request,
 ) (reconcile.Result, error) {
@@ -44,7 +45,7 @@ func (r failureLogger) Reconcile(
 		return reconcile.Result{}, client.IgnoreNotFound(err) // a deleted pod needs no retry
 	}
 
-	// The logger in ctx already has the pod's namespace and name.
+	// The logger in ctx already includes the pod's namespace and name.
 	if pod.Status.Phase == corev1.PodFailed {
 		log.FromContext(ctx).Info("A pod has failed", "reason", pod.Status.Reason)
 	}

@@ -5,8 +5,8 @@
 // the phase of each pod. With --controller, it also logs the pods that fail. It keeps its own
 // flags, signal handling, logger, listener and Prometheus registry.
 //
-// It finds the cluster as kubectl does, and needs the permission to list and watch pods. It does
-// not authenticate its callers.
+// It locates the cluster the same way kubectl does, and requires permission to list and watch pods.
+// It does not authenticate its callers.
 package main
 
 import (

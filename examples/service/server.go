@@ -18,7 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// serve handles HTTP requests until ctx ends. It then gives the running requests 20 seconds to
+// serve handles HTTP requests until ctx ends, and then gives in-flight requests 20 seconds to
 // finish.
 func serve(ctx context.Context, address string, reader client.Reader) error {
 	mux := http.NewServeMux() // http.DefaultServeMux would also serve /debug/

@@ -9,9 +9,9 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// ignoreGone returns nil if a write has failed because its object no longer exists, and otherwise
-// err. NotFound alone does not prove that: an admission webhook can deny a write with the NotFound
-// of its own read, and only the message tells the two apart.
+// ignoreGone returns nil if a write failed because its object no longer exists, and err otherwise.
+// Checking for NotFound isn't enough, because an admission webhook can deny a write with a NotFound
+// error from one of its own reads. Only the message tells the two apart.
 func ignoreGone(err error) error {
 	if err != nil && strings.Contains(err.Error(), "denied the request") {
 		return err
