@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 )
 
-// NeedsJSON reports whether obj must be converted through JSON. That is true unless obj is
-// unstructured, or points to a type from k8s.io/api or k8s.io/apimachinery.
+// NeedsJSON reports whether obj must be converted through JSON, which is the case unless it is
+// unstructured or points to a type from k8s.io/api or k8s.io/apimachinery.
 func NeedsJSON(obj any) bool {
 	if _, ok := obj.(runtime.Unstructured); ok {
 		return false
@@ -26,7 +26,7 @@ func NeedsJSON(obj any) bool {
 	return !strings.HasPrefix(path, "k8s.io/api/") && !strings.HasPrefix(path, "k8s.io/apimachinery/")
 }
 
-// ToUnstructured returns the content of obj. For an unstructured object, that is its own map.
+// ToUnstructured returns the content of obj. If obj is unstructured, the map is not a copy.
 func ToUnstructured(obj any) (map[string]any, error) {
 	if !NeedsJSON(obj) {
 		return runtime.DefaultUnstructuredConverter.ToUnstructured(obj)

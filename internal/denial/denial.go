@@ -10,12 +10,12 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// Is reports whether an admission webhook has denied a request, with any status code.
+// Is reports whether err is a denial by an admission webhook, whatever its status code.
 func Is(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "denied the request")
 }
 
-// IsGone reports whether a write has failed because its object does not exist.
+// IsGone reports whether err means that a write failed because its object does not exist.
 func IsGone(err error) bool {
 	return apierrors.IsNotFound(err) && !Is(err)
 }
@@ -28,8 +28,9 @@ func IgnoreGone(err error) error {
 	return err
 }
 
-// WithoutNotFound returns only the text of a denial whose status is NotFound, so that a caller's
-// IgnoreNotFound cannot hide it. It returns any other error, including nil, unchanged.
+// WithoutNotFound turns a denial with status NotFound into a plain error with the same text, so
+// that a caller's IgnoreNotFound cannot hide it. Any other value, including nil, is returned
+// unchanged.
 func WithoutNotFound(err error) error {
 	if apierrors.IsNotFound(err) && Is(err) {
 		return errors.New(err.Error())

@@ -20,14 +20,14 @@ const (
 	contentField = 2
 )
 
-// Unmarshaler is a Go type that can be read from protobuf.
+// Unmarshaler is implemented by types that can decode themselves from protobuf.
 type Unmarshaler interface{ Unmarshal([]byte) error }
 
 // Is reports whether body begins with the prefix of an envelope.
 func Is(body []byte) bool { return bytes.HasPrefix(body, []byte(prefix)) }
 
-// Open returns the kind and the encoded object from the envelope in body. content is a subslice of
-// body, which avoids copying a large list.
+// Open extracts the kind and the encoded object from the envelope in body. To avoid copying a large
+// list, content is a subslice of body.
 func Open(body []byte) (kind runtime.TypeMeta, content []byte, err error) {
 	if !Is(body) {
 		return kind, nil, errors.New("the body does not start with the Kubernetes protobuf prefix")
@@ -45,7 +45,7 @@ func Open(body []byte) (kind runtime.TypeMeta, content []byte, err error) {
 	return kind, content, err
 }
 
-// Seal returns the envelope for an encoded object.
+// Seal wraps an encoded object in an envelope.
 func Seal(kind schema.GroupVersionKind, content []byte) ([]byte, error) {
 	unknown := runtime.Unknown{Raw: content}
 	unknown.APIVersion, unknown.Kind = kind.ToAPIVersionAndKind()

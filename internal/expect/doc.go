@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package expect provides assertions that the tests of several packages share. A failed assertion
-// reports what was checked and both values, and lets the test continue. Only tests import this
-// package.
+// Package expect provides assertions shared by the tests of several packages. A failed assertion
+// reports what was checked along with both values, but does not stop the test. Only tests import
+// this package.
 package expect

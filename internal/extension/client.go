@@ -5,15 +5,15 @@ package extension
 
 import "k8s.io/client-go/rest"
 
-// Client holds the methods that the result of client.New and the fake client have in addition to
-// those of client.Client. Use embedded.Find instead of a type assertion to obtain it, because
-// programs wrap clients.
+// Client lists the methods that the fake client and clients from client.New offer beyond
+// client.Client. Because programs wrap clients, obtain it with embedded.Find rather than a type
+// assertion.
 type Client interface {
 	APIServer() APIServer
 }
 
-// APIServer says where a client sends its requests.
+// APIServer describes where a client sends its requests.
 type APIServer struct {
-	// Config is nil for a fake client. It must not be changed.
+	// Config is nil for a fake client. Callers must not modify it.
 	Config *rest.Config
 }

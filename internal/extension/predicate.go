@@ -3,8 +3,8 @@
 
 package extension
 
-// MetadataPredicate marks a predicate that reads only the metadata of objects. The cache need not
-// decode whole objects to evaluate it.
+// MetadataPredicate marks a predicate that reads only metadata, so the cache can evaluate it
+// without decoding whole objects.
 type MetadataPredicate interface {
 	ReadsMetadataOnly()
 }

@@ -15,7 +15,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
-// Read describes a Get or a List of a client that has a Cache.
+// Read describes a Get or List call on a client that is backed by a Cache.
 type Read struct {
 	Cache Cache
 	Kind  schema.GroupVersionKind // for a List, the kind of the items
@@ -23,8 +23,8 @@ type Read struct {
 	Live  bool                    // whether the read goes to the API server instead of the cache
 	Key   types.NamespacedName    // for a List, only the namespace is set
 
-	// IsMissing is set if the kind was recently found not to be installed. The read then fails
-	// without sending a request.
+	// IsMissing is set if a recent lookup showed that the kind is not installed, in which case the
+	// read fails without sending a request.
 	IsMissing bool
 
 	IsList bool
@@ -34,8 +34,8 @@ type Read struct {
 
 // ReadObserver intercepts the reads whose context carries it. It must be safe for concurrent use.
 type ReadObserver interface {
-	// ObserveRead calls do to perform the read, and returns the error from do. It may instead
-	// reject the read by returning an error of its own.
+	// ObserveRead either calls do to perform the read and returns its error, or rejects the read with
+	// an error of its own.
 	ObserveRead(ctx context.Context, read Read, do func() error) error
 }
 
@@ -55,8 +55,8 @@ type Feed interface {
 	// events.
 	IsStopped() bool
 
-	// IsRemoved reports whether the kind was removed from the server, and is not being watched
-	// again yet.
+	// IsRemoved reports whether the kind was removed from the server and its watch has not resumed
+	// yet.
 	IsRemoved() bool
 
 	// Version returns the resourceVersion of a cached object, or "" if there is no such object.
@@ -81,7 +81,7 @@ type Subscription interface {
 	Cancel() error
 }
 
-// Hinter is a controller that has advice for its author.
+// Hinter is implemented by a controller that can offer advice to its author.
 type Hinter interface {
 	// Hints returns sentences without a subject, such as "reads Secret, but does not watch it".
 	Hints() []string

@@ -7,8 +7,8 @@ import "context"
 
 type lastStartKey struct{}
 
-// WithLastStart marks ctx as final: the runnables that are started with the returned context will
-// not be started again after it ends.
+// WithLastStart marks ctx as final: runnables started with the returned context will not be
+// restarted after it ends.
 func WithLastStart(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lastStartKey{}, ctx.Done())
 }

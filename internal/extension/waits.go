@@ -6,7 +6,7 @@ package extension
 // WaitObserver is implemented by the client.WriteObserver that records a reconcile for the debug
 // page.
 type WaitObserver interface {
-	// ObserveWait records what the reconciled object is waiting for. The controller cannot find
-	// that out by itself, because a reconcile that waits returns no error.
+	// ObserveWait records what the reconciled object is waiting for. The controller has no other way
+	// of knowing, because a waiting reconcile returns no error.
 	ObserveWait(reason, message string)
 }

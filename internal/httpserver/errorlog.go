@@ -12,8 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
-// errorLog is an io.Writer that forwards the messages of net/http to a logger. By default, net/http
-// prints them as plain text on standard error.
+// errorLog is an io.Writer that forwards net/http's messages to a logger. They would otherwise go
+// to standard error as plain text.
 type errorLog struct{ log logr.Logger }
 
 func newErrorLog(log logr.Logger) *stdlog.Logger { return stdlog.New(errorLog{log}, "", 0) }
@@ -31,10 +31,10 @@ func (e errorLog) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// isStrayConnection reports whether message is about the kind of failed TLS handshake that port
-// scans and TCP probes cause. A "remote error" does not count. It means that the client sent a TLS
-// alert, for example because it does not trust the certificate. Nor does a client's certificate
-// that the server rejects.
+// isStrayConnection reports whether message describes a failed TLS handshake of the sort that port
+// scans and TCP probes cause. Deliberate rejections don't count: either the server rejected the
+// client's certificate, or the client sent a TLS alert (a "remote error"), for example because it
+// doesn't trust the server's.
 func isStrayConnection(message string) bool {
 	isRejection := strings.Contains(message, "remote error") || strings.Contains(message, "failed to verify certificate")
 	return strings.Contains(message, "TLS handshake error") && !isRejection

@@ -21,8 +21,8 @@ const (
 	maxHeaderBytes = 1 << 20
 )
 
-// New returns a server that reports its errors to log. The server has no write timeout, because a
-// profile takes as long as the client asks for.
+// New returns a server that reports its errors to log. It sets no write timeout, because a profile
+// runs for as long as the client requests.
 func New(handler http.Handler, log logr.Logger) *http.Server {
 	return &http.Server{
 		Handler:           handler,
@@ -33,9 +33,9 @@ func New(handler http.Handler, log logr.Logger) *http.Server {
 	}
 }
 
-// Run is one run of a server, from the first connection to the end of the last request.
+// Run describes a single run of a server, from the first connection to the end of the last request.
 type Run struct {
-	// Name identifies the server in the message that Log receives at shutdown. Log is also added to
+	// Name identifies the server in the shutdown message that is written to Log. Log is also added to
 	// the Requests context.
 	Name string
 	Log  logr.Logger
@@ -48,17 +48,16 @@ type Run struct {
 	UseTLSConfig bool
 
 	// Requests is the parent of every request's context, unless Server has a BaseContext. To cancel
-	// running requests when the server stops, use the context that is passed to Serve.
+	// in-flight requests when the server stops, set it to the context that is passed to Serve.
 	Requests context.Context
 
-	// ShutdownTimeout is how long the server waits for running requests when it stops. Nil means no
-	// limit.
+	// ShutdownTimeout is how long to wait for in-flight requests during shutdown. Nil means no limit.
 	ShutdownTimeout *time.Duration
 }
 
-// Serve serves until ctx ends, and then waits for running requests. It returns an error if the
-// listener fails, or if requests had to be aborted after ShutdownTimeout. It always closes the
-// listener.
+// Serve runs the server until ctx ends, and then waits for in-flight requests. It returns an error
+// if the listener fails or if requests had to be aborted after ShutdownTimeout. It always closes
+// the listener.
 func (r Run) Serve(ctx context.Context) error {
 	defer func() { _ = r.Listener.Close() }() // ServeTLS leaves it open if it cannot start
 

@@ -8,8 +8,8 @@ import "crypto/tls"
 // TLSConfig returns the default TLS configuration with the user's options applied. HTTP/2 is off
 // unless an option enables it.
 //
-// The caller must complete and serve the returned value itself, not a copy. An option may have kept
-// the pointer in order to clone the final configuration in GetConfigForClient.
+// The caller must complete and use the returned config itself rather than a copy, because an option
+// may have retained the pointer in order to clone the final configuration in GetConfigForClient.
 func TLSConfig(options []func(*tls.Config)) *tls.Config {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
 	for _, option := range options {
@@ -18,8 +18,8 @@ func TLSConfig(options []func(*tls.Config)) *tls.Config {
 	return config
 }
 
-// HasCertificate reports whether config has a certificate for every client. GetConfigForClient does
-// not count, because it can return nil or a clone of config.
+// HasCertificate reports whether config can supply a certificate to every client.
+// GetConfigForClient does not count, because it can return nil or a clone of config.
 func HasCertificate(config *tls.Config) bool {
 	return config.GetCertificate != nil || len(config.Certificates) > 0
 }

@@ -2,6 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package manifest reads Kubernetes objects from files, for envtest and webhook/local. It accepts
-// the input that kubectl accepts. It also accepts input that only controller-runtime's envtest
-// tolerates, such as an unknown field, but logs a warning.
+// what kubectl accepts. Input that only controller-runtime's envtest tolerates, such as an unknown
+// field, is accepted with a warning.
 package manifest

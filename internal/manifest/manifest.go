@@ -45,8 +45,8 @@ type Document struct {
 	raw  []byte // JSON
 }
 
-// Read returns the non-empty documents in the file or directory at path. In a directory, it reads
-// the files that end in .yaml, .yml or .json, ignoring case, in the order of their names. It does
+// Read returns the non-empty documents in the file or directory at path. For a directory, it reads
+// the .yaml, .yml and .json files in name order, matching extensions case-insensitively. It does
 // not descend into subdirectories.
 func Read(path string) ([]Document, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
@@ -69,8 +69,8 @@ func Read(path string) ([]Document, error) {
 		if err != nil && strings.HasSuffix(entry.Name(), extension) {
 			return nil, err
 		} else if err != nil {
-			// The extension is not in lower case, as in X.YAML. kubectl skips such a file, so an
-			// error in it must not fail the whole directory.
+			// kubectl skips files whose extension isn't lowercase, such as X.YAML, so an error in one of
+			// them must not fail the whole directory.
 			Warn("Ignoring a file", "error", err.Error())
 		}
 		all = append(all, documents...)
@@ -78,9 +78,9 @@ func Read(path string) ([]Document, error) {
 	return all, nil
 }
 
-// lineEnds normalizes line endings, because the decoder recognizes the separator "---" only right
-// after "\n". It also removes the byte order marks that concatenating files leaves at the start of
-// a line.
+// lineEnds normalizes line endings, because the decoder recognizes the "---" separator only
+// directly after "\n". It also strips the byte order marks that end up at the start of a line when
+// files are concatenated.
 var lineEnds = strings.NewReplacer("\r\n\uFEFF", "\n", "\n\uFEFF", "\n", "\r\n", "\n", "\r", "\n")
 
 func readFile(file string) ([]Document, error) {
@@ -103,7 +103,7 @@ func readFile(file string) ([]Document, error) {
 		var raw runtime.RawExtension
 		switch err := decoder.Decode(&raw); {
 		case errors.Is(err, io.EOF):
-			// More top-level kinds than documents means that a separator is missing.
+			// If there are more top-level kind fields than documents, a separator is missing.
 			if strings.Count("\n"+text, "\nkind:") > count {
 				Warn("A YAML document has several kind fields, and only one is used; separate objects with ---", "file", file)
 			}
@@ -127,8 +127,8 @@ func (d Document) flatten() (all []Document) {
 		return []Document{d}
 	}
 
-	// The items of a list from a server have no kind, so they inherit Pod from PodList, for
-	// example. d is a copy, and serves as the template for each item.
+	// Items in a list from a server carry no kind, so derive it from the list's: PodList gives Pod. d
+	// is a copy, so we can reuse it as the template for each item.
 	d.Kind = strings.TrimSuffix(d.Kind, "List")
 	for _, d.raw = range head.Items {
 		all = append(all, d.flatten()...)

@@ -20,11 +20,11 @@ import (
 // accepts them.
 const ClockSkew = time.Hour
 
-// ProcessLifetime is longer than any process runs. It is the lifetime of certificates that are kept
-// in memory and never renewed.
+// ProcessLifetime is the lifetime of in-memory certificates that are never renewed. It is long
+// enough to outlast any process.
 const ProcessLifetime = 10 * 365 * 24 * time.Hour
 
-// Validity says when a certificate is valid: from ClockSkew before Now, until Lifetime after it.
+// Validity is a certificate's validity period, from ClockSkew before Now until Lifetime after it.
 type Validity struct {
 	Now      time.Time
 	Lifetime time.Duration
@@ -36,7 +36,7 @@ type Pair struct {
 	Key         *ecdsa.PrivateKey
 }
 
-// TLS returns the pair for a tls.Config.
+// TLS converts the pair for use in a tls.Config.
 func (p *Pair) TLS() tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{p.Certificate.Raw}, PrivateKey: p.Key, Leaf: p.Certificate}
 }

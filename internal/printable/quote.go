@@ -9,8 +9,8 @@ import (
 	"unicode"
 )
 
-// Quote replaces control characters, including those for bidirectional text, with escapes such as
-// \u001b. It keeps line feeds and tabs. The escapes are those of JSON, so JSON keeps its meaning.
+// Quote replaces control characters, including bidirectional ones, with escapes such as \u001b, but
+// preserves line feeds and tabs. Because these are JSON escapes, JSON text keeps its meaning.
 func Quote(text string) string {
 	var out strings.Builder
 	out.Grow(len(text))

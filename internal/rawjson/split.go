@@ -5,10 +5,10 @@ package rawjson
 
 import "errors"
 
-// maxDepth limits the nesting of documents, like encoding/json.
+// maxDepth limits nesting, as encoding/json does.
 const maxDepth = 10000
 
-// ErrSyntax is the error for text in which the end of a value cannot be found.
+// ErrSyntax is returned when the end of a value cannot be found.
 var ErrSyntax = errors.New("invalid JSON")
 
 // SplitValue splits text into the JSON value at its start and the rest. It only looks for the end

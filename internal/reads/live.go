@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// Live is a request to a client to bypass its cache. The request is carried in the context, so it
-// reaches the client through any wrapper.
+// Live asks a client to bypass its cache. The request travels in the context, so it reaches the
+// client through any wrapper.
 type Live struct{ granted atomic.Bool }
 
 type liveKey struct{}

@@ -3,7 +3,7 @@
 
 package reads
 
-// OptionalLabel is a label that no object has. A list request that selects the objects without it
-// thereby says that its sender can do without the answer. An authorization webhook sees the
-// selector, so package operatortest does not report the permission for that request as missing.
+// OptionalLabel marks a list request as optional. No object carries this label, so selecting the
+// objects without it doesn't affect the result. The selector is visible to authorization webhooks,
+// however, which lets package operatortest avoid reporting the request's permission as missing.
 const OptionalLabel = "wherry.dev/optional-read"

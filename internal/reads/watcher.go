@@ -11,7 +11,7 @@ import (
 
 // Watcher knows what a controller watches. It must be safe for concurrent use.
 type Watcher interface {
-	// Watches reports whether a change of an object of this kind starts a reconcile.
+	// Watches reports whether a change to an object of this kind triggers a reconcile.
 	Watches(schema.GroupKind) bool
 }
 
@@ -32,7 +32,7 @@ func IsWatched(ctx context.Context, kind schema.GroupKind) bool {
 // MayMiss reports whether the controller that is reconciling with ctx may miss a change to an
 // object of the given kind. It returns false if ctx has no Watcher.
 //
-// isControlled says whether the object has a controller reference. A watch from Owns needs that
+// isControlled indicates whether the object has a controller reference. Owns relies on that
 // reference to find the owner, whereas TrackReads does not.
 func MayMiss(ctx context.Context, kind schema.GroupKind, isControlled bool) bool {
 	w, inController := ctx.Value(watcherKey{}).(Watcher)

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// Whole lets the caller of a Get find out whether it received the whole object, as the server sent
-// it. That is not always so, because a cache's transform may remove or change fields.
+// Whole lets the caller of a Get find out whether it received the object exactly as the server sent
+// it, or whether a cache's transform may have removed or changed fields.
 //
 // The caller passes the context from Into to the Get, and checks Confirmed afterwards. The client
 // uses WholeOf and Confirm.

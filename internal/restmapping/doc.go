@@ -1,6 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package restmapping provides RESTMapper lookups that return when a context ends. The methods of
+// Package restmapping provides cancellable RESTMapper lookups, because the methods of
 // meta.RESTMapper take no context.
 package restmapping

@@ -13,8 +13,8 @@ import (
 
 // contextMapper matches the result of apiutil.NewDynamicRESTMapper, whose lookups can be cancelled.
 //
-// ResetVersion is listed only to rule out other mappers. Such a mapper may have inherited
-// RESTMappingWithContext from an embedded type, and calling that would bypass the mapper's own
+// ResetVersion is included only to exclude other mappers. One of those might inherit
+// RESTMappingWithContext from an embedded type, and calling it would bypass the mapper's own
 // RESTMapping.
 type contextMapper interface {
 	ResetVersion(gv schema.GroupVersion)
@@ -32,8 +32,8 @@ func Lookup(ctx context.Context, mapper meta.RESTMapper, kind schema.GroupVersio
 	return mapper.RESTMapping(kind.GroupKind(), kind.Version)
 }
 
-// Discover loads kind into the mapper, waiting no longer than ctx allows. Call it before a lookup
-// that takes no context, such as a client's IsObjectNamespaced.
+// Discover preloads kind into the mapper, giving up when ctx ends. Call it before a lookup that
+// takes no context, such as a client's IsObjectNamespaced.
 //
 // It returns nil once the server has answered, whether or not the kind exists. It does nothing if
 // the mapper's lookups cannot be cancelled.

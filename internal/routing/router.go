@@ -40,8 +40,8 @@ type Watch struct {
 	Cache  interface{ WaitForCacheSync(context.Context) bool }
 	Object runtime.Object // an object of the watched kind
 
-	// Reconciled is set if the controller reconciles the watched kind itself, so that each event
-	// queues a request for its own object.
+	// Reconciled is set if the controller reconciles the watched kind itself, meaning that each event
+	// queues a request for the event's own object.
 	Reconciled bool
 
 	// Channel is the channel of a channel source, and is used only for comparison. If it is set,

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Equal is like equality.Semantic.DeepEqual, which panics when it reaches an unexported field.
-// Equal then compares the objects' JSON. An object that cannot be encoded counts as different.
+// Equal is like equality.Semantic.DeepEqual, but instead of panicking on an unexported field, it
+// falls back on comparing the objects' JSON. An object that cannot be encoded counts as different.
 func Equal(a, b runtime.Object) (equal bool) {
 	defer func() {
 		if recover() != nil {

@@ -3,11 +3,12 @@
 
 // Package testbuild lets package operatortest run an operator that has no flags for its addresses.
 //
-// Package operatortest builds such an operator with [Tag], and passes [Settings] in its environment.
-// In that binary, the manager and the webhook server replace their own options with the settings.
-// In every other binary, [Enabled] is false, so the compiler leaves that code out, and the
+// Package operatortest builds the operator with [Tag] and passes it [Settings] through the
+// environment. In that binary, the settings override the options of the manager and the webhook
+// server. In any other binary, [Enabled] is false, so the overriding code is compiled out and the
 // environment has no effect.
 //
-// A build overlay could wrap ctrl.NewManager instead. But go build -cover cannot read an overlay,
-// and a wrapper would miss manager.New and a webhook server that the operator starts itself.
+// The alternative would be a build overlay that wraps ctrl.NewManager, but go build -cover cannot
+// read overlays, and a wrapper would miss both manager.New and any webhook server that the operator
+// starts itself.
 package testbuild

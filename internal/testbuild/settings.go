@@ -20,7 +20,7 @@ const (
 	portsTakenVariable = "WHERRY_OPERATORTEST_PORTS_TAKEN"
 )
 
-// Settings stand in for what an operator gets from its pod.
+// Settings replace the values that an operator would normally get from its pod.
 type Settings struct {
 	Server    string // the URL of the test's API server
 	Namespace string // the namespace of the operator's pod
@@ -30,14 +30,14 @@ type Settings struct {
 	WebhookPort            int
 }
 
-// Environment returns the variables, as NAME=value, with which [Read] returns s in a new process.
+// Environment returns the NAME=value pairs that make [Read] return s in a new process.
 func (s Settings) Environment() []string {
 	text, _ := json.Marshal(s) // strings and numbers can always be encoded
 	return []string{settingsVariable + "=" + string(text), portsTakenVariable + "="}
 }
 
-// Read returns the settings of this process. It panics if there are none, because the operator must
-// not go on with a mix of real and replaced options.
+// Read returns this process's settings. It panics if there are none, because the operator must not
+// continue with a mix of real and overridden options.
 func Read() Settings {
 	var s Settings
 	if err := json.Unmarshal([]byte(os.Getenv(settingsVariable)), &s); err != nil {
@@ -47,9 +47,9 @@ func Read() Settings {
 	return s
 }
 
-// TakePorts reports whether the caller may listen on the ports for probes and metrics. That is
-// true for the first call in a process. The mark is kept in the environment, so that it also holds
-// for a child process.
+// TakePorts claims the probe and metrics ports, and reports whether the caller may listen on them.
+// Only the first call in a process succeeds. The claim is recorded in the environment so that child
+// processes respect it too.
 func TakePorts() bool {
 	if os.Getenv(portsTakenVariable) != "" {
 		return false
@@ -57,6 +57,6 @@ func TakePorts() bool {
 	return os.Setenv(portsTakenVariable, "true") == nil
 }
 
-// ReleasePorts lets the next call of [TakePorts] succeed. Some operators run a manager that only
-// makes a certificate, and create the real one after it has stopped.
+// ReleasePorts lets the next [TakePorts] call succeed. Some operators run one manager just to
+// generate a certificate, and create the real manager after the first has stopped.
 func ReleasePorts() { _ = os.Unsetenv(portsTakenVariable) }

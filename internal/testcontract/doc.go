@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package testcontract has the texts that the library writes and package operatortest looks for.
-// Both sides use these constants, so that nobody can reword only one of them.
+// Package testcontract defines the strings that the library emits and package operatortest looks
+// for. Sharing these constants prevents one side from being reworded without the other.
 //
-// An operator may be built with an earlier release than its test, so keep the values as they are.
+// Do not change the values, because an operator may be built with an older release than its test.
 package testcontract

@@ -13,7 +13,7 @@ const (
 	HealthCheckFailed = "healthz check failed"
 )
 
-// RecoveredSuffix ends the error of a [ReconcilerPanic] if the operator keeps running.
+// RecoveredSuffix is appended to the error of a [ReconcilerPanic] if the operator keeps running.
 const RecoveredSuffix = " [recovered]"
 
 // Keys in the operator's log.
@@ -27,7 +27,8 @@ const (
 	RemedyKey  = "remedy"         // how to end it
 )
 
-// Package keep puts these on its children. They identify its requests in the audit log.
+// Package keep sets this label and annotation on its children, which identifies its requests in the
+// audit log.
 const (
 	ChildrenLabel     = "wherry.dev/children" // on every child
 	AppliedAnnotation = "wherry.dev/applied"  // on a child with the rule Replace

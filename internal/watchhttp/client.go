@@ -24,8 +24,8 @@ const (
 	End Late = true
 )
 
-// Client returns a client like c, except that c.Timeout limits only the wait for the response
-// headers. Reading the body, which streams the events of a watch, can take any time.
+// Client returns a client like c, except that c.Timeout applies only to the response headers. The
+// body, which streams the watch events, can stay open indefinitely.
 func Client(c *http.Client, late Late) *http.Client {
 	if c.Timeout <= 0 {
 		return c
@@ -37,9 +37,9 @@ func Client(c *http.Client, late Late) *http.Client {
 	return &clone
 }
 
-// TransportOf is an http.RoundTripper that looks up Client.Transport anew for each request. Copies
-// of a client use it, because a program may wrap the original's transport later, for example for
-// tracing.
+// TransportOf is an http.RoundTripper that looks up Client.Transport on every request. Copies of a
+// client use it so that they notice if the program later wraps the original's transport, for
+// example to add tracing.
 type TransportOf struct{ Client *http.Client }
 
 func (t TransportOf) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -91,7 +91,7 @@ type timeoutError struct {
 func (e timeoutError) Timeout() bool { return e.late == End }
 func (e timeoutError) Unwrap() error { return e.error }
 
-// cancelOnClose is a response body that cancels the context of its request when it is closed.
+// cancelOnClose is a response body that cancels its request's context when closed.
 type cancelOnClose struct {
 	io.ReadCloser
 	cancel context.CancelFunc
