@@ -44,7 +44,7 @@ func TestCopiedFile(t *testing.T) {
 	const withTag = "-tags=operatortest"
 	project := newMigratedProject(t)
 	must(t, os.RemoveAll(project.path("test/operator"))) // it has the file of an earlier release
-	shell(t, project.dir, copyCommandsOfTheGuide(t))
+	shell(t, project.dir, copyCommandsOfTheGuide(t, "docs/test-migrated.md"))
 	shell(t, project.dir, "go mod tidy")
 
 	t.Run("kubebuilder's targets leave it out", func(t *testing.T) {
@@ -78,15 +78,31 @@ func TestCopiedFile(t *testing.T) {
 	})
 }
 
-// copyCommandsOfTheGuide returns the first shell block of docs/test-migrated.md, with this checkout
-// as the clone.
-func copyCommandsOfTheGuide(t *testing.T) string {
+// A guide's reconciler runs in a new project, with that project's RBAC role, after the steps under
+// "Use an example in a project" in docs/controllers.md.
+func TestCopiedReconciler(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building a project and starting its cluster takes a minute")
+	}
+	t.Parallel()
+	dir := newProject(t, "shop", "--module example.com/shop --group shop.example.com --kind Site --webhooks=false")
+
+	shell(t, dir, copyCommandsOfTheGuide(t, "docs/controllers.md"))
+	must(t, os.Remove(filepath.Join(dir, "internal/controller/site_children.go")))
+	write(t, filepath.Join(dir, "test/e2e/site_controller_test.go"), read(t, "testdata/example/site_controller_test.go"))
+	shell(t, dir, "make generate")
+
+	shell(t, dir, "go test -vet=off ./test/e2e")
+}
+
+// copyCommandsOfTheGuide returns the first shell block of a page, with this checkout as the clone.
+func copyCommandsOfTheGuide(t *testing.T, name string) string {
 	t.Helper()
-	page := read(t, filepath.Join(repoRoot(t), "docs/test-migrated.md"))
+	page := read(t, filepath.Join(repoRoot(t), name))
 
 	_, rest, found := strings.Cut(page, "```sh\n")
 	if !found {
-		t.Fatal("docs/test-migrated.md has no shell block")
+		t.Fatalf("%s has no shell block", name)
 	}
 
 	commands, _, _ := strings.Cut(rest, "```")
