@@ -12,28 +12,61 @@ import (
 	"strings"
 )
 
-// change is a difference between two states.
+// A change is a difference between two states. Its kind determines which fields are set.
 type change struct {
 	place
-	want, got string // the field's values, or the numbers of objects; empty if absent
-	broken    string // describes a violated rule, in place of want and got
+	wantCount, gotCount int    // the numbers of objects, if place is a whole object
+	want, got           string // the values, if place is a field; empty if the field is absent
+	broken              string // the violated rule, which is reported instead of counts or values
+}
+
+type changeKind int
+
+const (
+	wrongCount   changeKind = iota // there are too many or too few objects
+	missingField                   // a wanted field is absent
+	extraField                     // a field is present, but not wanted
+	wrongValue                     // a field has another value
+	brokenRule                     // a field violates a rule, such as "must stay the same"
+)
+
+func (c change) kind() changeKind {
+	switch {
+	case c.broken != "":
+		return brokenRule
+	case c.field == "":
+		return wrongCount
+	case c.got == "":
+		return missingField
+	case c.want == "":
+		return extraField
+	default:
+		return wrongValue
+	}
 }
 
 func (c change) String() string {
 	want, got := excerpts(c.want, c.got)
-	switch {
-	case c.broken != "":
+	switch c.kind() {
+	case brokenRule:
 		return fmt.Sprintf("%s %s", c.place, c.broken)
-	case c.field != "" && got == "":
+	case wrongCount:
+		return c.describeCount()
+	case missingField:
 		return fmt.Sprintf("%s is missing, want %q", c.place, want)
-	case c.field != "":
+	default:
 		return fmt.Sprintf("%s is %q, want %q", c.place, got, want)
-	case got == "":
+	}
+}
+
+func (c change) describeCount() string {
+	switch {
+	case c.gotCount == 0:
 		return c.object + " is missing"
-	case want == "":
+	case c.wantCount == 0:
 		return c.object + " exists, but should not"
 	default:
-		return fmt.Sprintf("%s: found %s, want %s", c.object, got, want)
+		return fmt.Sprintf("%s: found %d, want %d", c.object, c.gotCount, c.wantCount)
 	}
 }
 
@@ -68,29 +101,43 @@ func commonPrefix(a, b string) string {
 // sortChanges sorts likely causes before their effects. For example, a missing object explains a
 // wrong status.
 func sortChanges(changes []change) {
-	// The rank of a change is the index of the first condition that it meets.
-	rank := func(c change) int {
-		return slices.Index([]bool{
-			c.field == "",
-			c.field == uidField || c.field == ".metadata.deletionTimestamp",
-			!c.inStatus() && !strings.Contains(c.field, ".metadata."),
-			!c.inStatus(),
-			strings.HasSuffix(c.field, "].status") || c.field == ".status.phase",
-			true,
-		}, true)
-	}
+	slices.SortFunc(changes, func(a, b change) int {
+		return cmp.Or(cmp.Compare(rankOf(a.place), rankOf(b.place)), cmp.Compare(a.String(), b.String()))
+	})
+}
 
-	slices.SortFunc(changes, func(a, b change) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.String(), b.String())) })
+// The ranks of changes, from the likeliest cause to the likeliest effect.
+const (
+	rankObject = iota
+	rankRecreationOrDeletion
+	rankContent
+	rankMetadata
+	rankConditionOrPhase
+	rankOtherStatus
+)
+
+func rankOf(p place) int {
+	switch {
+	case p.field == "":
+		return rankObject
+	case p.field == uidField || p.field == ".metadata.deletionTimestamp":
+		return rankRecreationOrDeletion
+	case !p.inStatus() && !strings.Contains(p.field, ".metadata."):
+		return rankContent
+	case !p.inStatus():
+		return rankMetadata
+	case strings.HasSuffix(p.field, "].status") || p.field == ".status.phase":
+		return rankConditionOrPhase
+	default:
+		return rankOtherStatus
+	}
 }
 
 // compare returns the differences between two states.
 func compare(want, got state) (changes []change) {
-	// count formats the number of objects, with "" for none.
-	count := func(objects []fields) string { return strings.TrimPrefix(fmt.Sprint(len(objects)), "0") }
-
 	for key := range merged(want, got) {
 		if len(want[key]) != len(got[key]) {
-			changes = append(changes, change{place: place{object: key}, want: count(want[key]), got: count(got[key])})
+			changes = append(changes, change{place: place{object: key}, wantCount: len(want[key]), gotCount: len(got[key])})
 			continue
 		}
 
@@ -104,7 +151,8 @@ func compare(want, got state) (changes []change) {
 					best, bestDiff = i, diff
 				}
 			}
-			changes, unmatched = append(changes, bestDiff...), slices.Delete(unmatched, best, best+1)
+			changes = append(changes, bestDiff...)
+			unmatched = slices.Delete(unmatched, best, best+1)
 		}
 	}
 
@@ -152,20 +200,35 @@ func isTrace(c change, want, got fields) bool {
 		return true
 	}
 
-	m := conditionField.FindStringSubmatch(c.field)
-	if m == nil {
+	return isTraceInCondition(c.field, want, got)
+}
+
+// isTraceInCondition reports whether path is a field of a condition that may differ between the
+// objects want and got.
+func isTraceInCondition(path string, want, got fields) bool {
+	match := conditionField.FindStringSubmatch(path)
+	if match == nil {
 		return false
 	}
+	conditionPath, conditionType, field := match[1], match[2], match[3]
+	wantStatus := want[conditionPath+".status"].plain
+	gotStatus := got[conditionPath+".status"].plain
 
-	wantStatus, gotStatus, isAbnormal := want[m[1]+".status"].plain, got[m[1]+".status"].plain, abnormal.MatchString(m[2])
 	if wantStatus != gotStatus {
-		return isAbnormal && wantStatus+gotStatus == "False" // one is False, the other absent
+		return abnormal.MatchString(conditionType) && isFalseOrAbsent(wantStatus) && isFalseOrAbsent(gotStatus)
 	}
 
 	// With the same status, the message may differ, and so may the reason of a healthy condition.
-	healthy := isAbnormal == (gotStatus == "False")
-	field := m[3]
-	return field == "message" || (field == "reason" && healthy)
+	return field == "message" || (field == "reason" && isHealthy(conditionType, gotStatus))
+}
+
+func isFalseOrAbsent(status string) bool { return status == "False" || status == "" }
+
+func isHealthy(conditionType, status string) bool {
+	if abnormal.MatchString(conditionType) {
+		return status == "False"
+	}
+	return status != "False"
 }
 
 // merged returns the union of two maps.

@@ -48,9 +48,15 @@ func (r *run) hintAtUnfinished(ctx context.Context, step int, writes []request) 
 // tellingPlaces returns the most informative changed field of each object. It prefers the phase,
 // then any field outside the conditions, and then a condition.
 func tellingPlaces(changes []change) map[string]place {
-	// The rank is the index of the first expression that is true. Lower is better.
-	rank := func(p place) int {
-		return slices.Index([]bool{p.field == ".status.phase", !strings.HasPrefix(p.field, ".status.conditions["), true}, true)
+	rank := func(p place) int { // lower is better
+		switch {
+		case p.field == ".status.phase":
+			return 0
+		case !strings.HasPrefix(p.field, ".status.conditions["):
+			return 1
+		default:
+			return 2
+		}
 	}
 
 	places := map[string]place{}
