@@ -31,7 +31,10 @@ type expectation struct {
 
 // newExpectation returns an empty expectation that ignores the entries of Scenario.Ignore.
 func newExpectation(ignore []string) *expectation {
-	e := &expectation{naming: naming{map[string][]string{}, map[string]bool{}}, restless: map[place]bool{}}
+	e := &expectation{
+		naming:   naming{patterns: map[string][]string{}, fixed: map[objectName]bool{}},
+		restless: map[place]bool{},
+	}
 	for _, text := range ignore {
 		// Expand ".field" and "resource: .field" to the full form "resource name: .field".
 		if strings.HasPrefix(text, ".") {

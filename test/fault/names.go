@@ -18,44 +18,58 @@ import (
 // random text, a time or a hash.
 type naming struct {
 	patterns map[string][]string // patterns such as "backup-*", by resource, longest first
-	fixed    map[string]bool     // "resource name" for each name that two runs had in common
+	fixed    map[objectName]bool // the names that two runs had in common, which are never masked
 }
+
+type objectName struct{ resource, name string }
 
 // learn compares the objects of two runs, and derives patterns from the names that differ.
 func (n *naming) learn(a, b listing) {
 	for resource := range b {
-		first, second := n.plainNames(a, resource), n.plainNames(b, resource)
+		first, second := n.maskedNames(a, resource), n.maskedNames(b, resource)
 		for _, name := range first {
 			if slices.Contains(second, name) {
-				n.fixed[resource+" "+name] = true
+				n.fixed[objectName{resource, name}] = true
 			}
 		}
 
-		// Pair each remaining name with the name in the other run that gives the longest pattern.
-		isFixed := func(name string) bool { return n.fixed[resource+" "+name] }
-		second = slices.DeleteFunc(second, isFixed)
-		for _, name := range slices.DeleteFunc(first, isFixed) {
-			best := ""
-			for _, other := range second {
-				if p := commonPattern(name, other); len(p) > len(best) {
-					best = p
-				}
-			}
-			if best != "" {
-				n.patterns[resource] = append(n.patterns[resource], best)
+		onlyInFirst, onlyInSecond := n.withoutFixed(resource, first), n.withoutFixed(resource, second)
+		for _, name := range onlyInFirst {
+			if pattern := longestPattern(name, onlyInSecond); pattern != "" {
+				n.patterns[resource] = append(n.patterns[resource], pattern)
 			}
 		}
 		slices.SortFunc(n.patterns[resource], longestFirst)
 	}
 }
 
-// plainNames returns the names of a resource's objects, with * for the parts known to be random.
-func (n *naming) plainNames(l listing, resource string) (names []string) {
+// maskedNames returns the names of a resource's objects, with * for the parts known to be random.
+func (n *naming) maskedNames(l listing, resource string) (names []string) {
 	aliases := n.aliases(l)
 	for _, object := range l[resource] {
 		names = append(names, aliases.replace(object.GetName()))
 	}
 	return names
+}
+
+func (n *naming) withoutFixed(resource string, names []string) (rest []string) {
+	for _, name := range names {
+		if !n.fixed[objectName{resource, name}] {
+			rest = append(rest, name)
+		}
+	}
+	return rest
+}
+
+// longestPattern returns the longest pattern that name has in common with one of others, or "".
+func longestPattern(name string, others []string) string {
+	longest := ""
+	for _, other := range others {
+		if pattern := commonPattern(name, other); len(pattern) > len(longest) {
+			longest = pattern
+		}
+	}
+	return longest
 }
 
 // commonPattern splits a and b at dashes, and replaces the parts that differ by *. For example,
@@ -74,11 +88,14 @@ func commonPattern(a, b string) string {
 	return strings.Join(parts, "-")
 }
 
+// matchesPattern reports whether name differs from pattern only in the parts where that has a *.
+func matchesPattern(name, pattern string) bool { return commonPattern(pattern, name) == pattern }
+
 // maxPrefix is how much of a generateName the server uses.
 const maxPrefix = 58
 
-// stable returns the name of an object with * for its random parts.
-func (n *naming) stable(resource string, object *unstructured.Unstructured) string {
+// maskedName returns the name of an object with * for its random parts.
+func (n *naming) maskedName(resource string, object *unstructured.Unstructured) string {
 	name, prefix := object.GetName(), object.GetGenerateName()
 	prefix = prefix[:min(len(prefix), maxPrefix)]
 
@@ -88,9 +105,12 @@ func (n *naming) stable(resource string, object *unstructured.Unstructured) stri
 		name = prefix + "*"
 	}
 
-	for _, p := range n.patterns[resource] {
-		if !n.fixed[resource+" "+name] && commonPattern(p, name) == p {
-			return p
+	if n.fixed[objectName{resource, name}] {
+		return name
+	}
+	for _, pattern := range n.patterns[resource] {
+		if matchesPattern(name, pattern) {
+			return pattern
 		}
 	}
 	return name
@@ -106,11 +126,11 @@ type aliases struct {
 func (n *naming) aliases(l listing) aliases {
 	names, addresses := map[string]string{}, map[string]string{}
 	for resource, object := range l.all() {
-		stableName := n.stable(resource, object)
-		if stableName != object.GetName() {
-			names[object.GetName()] = stableName
+		masked := n.maskedName(resource, object)
+		if masked != object.GetName() {
+			names[object.GetName()] = masked
 		}
-		key := keyOf(resource, object.GetNamespace(), stableName)
+		key := keyOf(resource, object.GetNamespace(), masked)
 		names[string(object.GetUID())] = "<UID of " + key + ">"
 		addresses[addressOf(resource, object)] = "<address of " + key + ">"
 	}
