@@ -166,12 +166,12 @@ func (e *expectation) differences(m moment, l listing, resources []string) []cha
 	// Random values cannot be compared directly, so check how they behave.
 	changes = append(changes, e.brokenLinks(m.step, got)...)
 	if !m.recreated {
-		changes = append(changes, e.wrongFrames(m.step, got)...)
+		changes = append(changes, e.wrongSurroundings(m.step, got)...)
 	}
 	var before state
 	if m.before != nil {
 		before = e.state(m.before, resources)
-		changes = append(changes, e.wrongCourse(m.from, m.step, before, got)...)
+		changes = append(changes, e.wronglyKeptOrChanged(m.from, m.step, before, got)...)
 	}
 
 	return e.resolveHashes(changes, func(hash change) []place { return e.hashSources(hash, m, before, got) })

@@ -17,25 +17,24 @@ import (
 
 // Random values, such as generated passwords, cannot be compared between runs. This file checks
 // three things about them instead: how they relate to each other (brokenLinks), the text around
-// them (wrongFrames), and in which steps they change (wrongCourse).
+// them (wrongSurroundings), and in which steps they change (wronglyKeptOrChanged).
 
 // relation is a way in which one value can depend on another.
 type relation struct {
-	holds  func(a, b string) bool
-	broken string // the words between a and b in the report if the relation does not hold
+	holds       func(a, b string) bool
+	broken      string // the words between a and b in the report if the relation does not hold
+	isSymmetric bool   // a and b can be swapped
+	isSubstring bool   // b occurs literally in a
 }
 
-// lacks is the message of the substring relation, and also serves to identify that relation.
-const lacks = "does not contain"
-
-// relations are tried in order. findLinks relies on equality being the first.
+// relations are tried in order, and only the first that holds is recorded.
 var relations = []relation{
-	{func(a, b string) bool { return a == b }, "is not the same as"},
-	{strings.Contains, lacks},
-	{containsEncoded, "does not contain the base64 encoding of"},
-	{hasHash, "does not contain the hash of"},
-	{isSignedBy, "is not signed by"},
-	{fitsKey, "does not match the private key in"},
+	{holds: func(a, b string) bool { return a == b }, broken: "is not the same as", isSymmetric: true},
+	{holds: strings.Contains, broken: "does not contain", isSubstring: true},
+	{holds: containsEncoded, broken: "does not contain the base64 encoding of"},
+	{holds: hasHash, broken: "does not contain the hash of"},
+	{holds: isSignedBy, broken: "is not signed by"},
+	{holds: fitsKey, broken: "does not match the private key in"},
 }
 
 var base64Pattern = regexp.MustCompile(`[A-Za-z0-9+/]{6,}`)
@@ -81,6 +80,8 @@ type link struct {
 	a, b place
 }
 
+func (l link) holdsIn(s state) bool { return l.holds(s.at(l.a).raw, s.at(l.b).raw) }
+
 // minRandom is the minimum length of a checked value. Shorter values could match by chance.
 const minRandom = 4
 
@@ -109,72 +110,116 @@ func (e *expectation) followed(s state) (places []place) {
 	return places
 }
 
-// always reports whether holds is true for every run without a fault that reached step.
-func (e *expectation) always(step int, holds func(run []state) bool) bool {
-	return !slices.ContainsFunc(e.states, func(run []state) bool { return step < len(run) && !holds(run) })
+// runsThatReached returns the states of each run without a fault that got as far as step.
+func (e *expectation) runsThatReached(step int) (runs [][]state) {
+	for _, run := range e.states {
+		if step < len(run) {
+			runs = append(runs, run)
+		}
+	}
+	return runs
 }
 
-// findLinks returns, for each pair of random fields, the first relation that holds after step in
-// all runs without a fault.
+// findLinks returns the links between all pairs of random fields after step.
 func (e *expectation) findLinks(step int) (links []link) {
-	places := slices.DeleteFunc(e.followed(e.states[0][step]), func(p place) bool { return !e.random[p] })
-	for _, a := range places {
-		for _, b := range places {
-			i := slices.IndexFunc(relations, func(r relation) bool {
-				return a != b && e.always(step, func(run []state) bool { return r.holds(run[step].at(a).raw, run[step].at(b).raw) })
-			})
-			if i < 0 {
+	var random []place
+	for _, p := range e.followed(e.states[0][step]) {
+		if e.random[p] {
+			random = append(random, p)
+		}
+	}
+
+	for _, a := range random {
+		for _, b := range random {
+			if a == b {
 				continue
 			}
-
-			// Equality (index 0) is symmetric, so record it in one direction only.
-			isSymmetric := i == 0
-			if !isSymmetric || a.String() < b.String() {
-				links = append(links, link{relations[i], a, b})
+			l, found := e.firstLink(step, a, b)
+			isMirrorImage := l.isSymmetric && a.String() > b.String() // the pair b, a has the same link
+			if found && !isMirrorImage {
+				links = append(links, l)
 			}
 		}
 	}
 	return links
 }
 
+// firstLink returns the first relation between a and b that always holds after step.
+func (e *expectation) firstLink(step int, a, b place) (l link, found bool) {
+	for _, r := range relations {
+		if candidate := (link{r, a, b}); e.alwaysHolds(step, candidate) {
+			return candidate, true
+		}
+	}
+	return link{}, false
+}
+
+// alwaysHolds reports whether l holds after step in all runs without a fault.
+func (e *expectation) alwaysHolds(step int, l link) bool {
+	for _, run := range e.runsThatReached(step) {
+		if !l.holdsIn(run[step]) {
+			return false
+		}
+	}
+	return true
+}
+
 // brokenLinks returns a change for each link that does not hold in got although both fields are
 // set.
 func (e *expectation) brokenLinks(step int, got state) (changes []change) {
 	for _, l := range e.links[step] {
-		if a, b := got.at(l.a).raw, got.at(l.b).raw; a != "" && b != "" && !l.holds(a, b) {
+		bothAreSet := got.at(l.a).raw != "" && got.at(l.b).raw != ""
+		if bothAreSet && !l.holdsIn(got) {
 			changes = append(changes, change{place: l.a, broken: l.broken + " " + l.b.String()})
 		}
 	}
 	return changes
 }
 
-// frame returns the value at p, with a placeholder for each random value that it is known to
-// contain. For example, the frame of a configuration file is everything but its password.
-func (e *expectation) frame(step int, s state, p place) string {
-	parts := map[string]string{}
+// wrongSurroundings returns the fields of got that contain the right random value, but with the
+// wrong text around it.
+func (e *expectation) wrongSurroundings(step int, got state) (changes []change) {
 	for _, l := range e.links[step] {
-		if part := s.at(l.b).raw; l.a == p && l.broken == lacks && part != "" {
-			parts[part] = "<random>"
+		containsRandomValue := l.isSubstring && got.at(l.b).raw != "" && l.holdsIn(got)
+		if !containsRandomValue {
+			continue
 		}
-	}
-	return replacerOf(parts).Replace(s.at(p).plain)
-}
-
-// wrongFrames returns the fields of got whose frame differs from the one on which all runs without
-// a fault agree.
-func (e *expectation) wrongFrames(step int, got state) (changes []change) {
-	for _, l := range e.links[step] {
-		if l.broken != lacks || got.at(l.b).raw == "" || !l.holds(got.at(l.a).raw, got.at(l.b).raw) {
+		want, runsAgree := e.usualSurroundings(step, l.a)
+		if !runsAgree {
 			continue
 		}
 
-		c := change{place: l.a, want: e.frame(step, e.states[0][step], l.a), got: e.frame(step, got, l.a)}
-		if c.got != c.want && !slices.Contains(changes, c) &&
-			e.always(step, func(run []state) bool { return e.frame(step, run[step], l.a) == c.want }) {
+		// A field with several random values has several links, but is reported only once.
+		c := change{place: l.a, want: want, got: e.surroundings(step, got, l.a)}
+		if c.got != c.want && !slices.Contains(changes, c) {
 			changes = append(changes, c)
 		}
 	}
 	return changes
+}
+
+// surroundings returns the value at p, with a placeholder for each random value that it is known to
+// contain. For a configuration file with a password, that might be "password=<random>".
+func (e *expectation) surroundings(step int, s state, p place) string {
+	placeholders := map[string]string{}
+	for _, l := range e.links[step] {
+		part := s.at(l.b).raw
+		if l.a == p && l.isSubstring && part != "" {
+			placeholders[part] = "<random>"
+		}
+	}
+	return replacerOf(placeholders).Replace(s.at(p).plain)
+}
+
+// usualSurroundings returns the surroundings at p if all runs without a fault agree on them.
+func (e *expectation) usualSurroundings(step int, p place) (text string, runsAgree bool) {
+	text = e.surroundings(step, e.states[0][step], p)
+	for _, run := range e.runsThatReached(step) {
+		if e.surroundings(step, run[step], p) != text {
+			return "", false
+		}
+	}
+	return text, true
 }
 
 // stays reports whether a field has the same value in two states. Timestamps inside a longer text
@@ -187,27 +232,46 @@ func stays(p place, before, after state) bool {
 	return a.plain == b.plain && a.plain != someTime && strings.Contains(a.plain, someTime)
 }
 
-// wrongCourse returns the random values that changed between the steps from and to although they
-// stay the same without a fault, and the reverse. before and got are the states after those steps.
-func (e *expectation) wrongCourse(from, to int, before, got state) (changes []change) {
+// wronglyKeptOrChanged returns the random values that changed between the steps from and to
+// although they stay the same without a fault, and the reverse. before and got are the states after
+// those steps.
+func (e *expectation) wronglyKeptOrChanged(from, to int, before, got state) (changes []change) {
 	for _, p := range e.followed(before) {
+		if got.at(p).raw == "" {
+			continue // compare reports a missing value
+		}
+		alwaysStays, alwaysChanges := e.usualBehaviour(from, to, p)
 		stayed := stays(p, before, got)
-		expectedOpposite := e.always(to, func(run []state) bool {
-			return run[from].at(p).raw != "" && run[to].at(p).raw != "" && stays(p, run[from], run[to]) != stayed
-		})
+
+		// A timestamp can stay the same because both steps ran within one second. That cannot happen
+		// to a restart time, for which run.step waits until the next second.
+		mayStayByChance := got.at(p).plain == someTime && !got.isRestartTime(p)
 
 		switch {
-		case !expectedOpposite || got.at(p).raw == "":
-		// The value behaves as it can without a fault, or is missing, which compare reports.
-		case stayed && got.at(p).plain == someTime && !got.isRestartTime(p):
-			// A timestamp can stay the same because both steps ran within one second.
-		case stayed:
+		case stayed && alwaysChanges && !mayStayByChance:
 			changes = append(changes, change{place: p, broken: "did not change, but does in a run without faults"})
-		case p.field == uidField:
+		case !stayed && alwaysStays && p.field == uidField:
 			changes = append(changes, change{place: p, broken: "changed: the object was recreated, which does not happen in a run without faults"})
-		default:
+		case !stayed && alwaysStays:
 			changes = append(changes, change{place: p, broken: "changed, but does not in a run without faults"})
 		}
 	}
 	return changes
+}
+
+// usualBehaviour reports what happens to the value at p between two steps in the runs without a
+// fault. Both results are false if the runs disagree, or if one of them lacks the value.
+func (e *expectation) usualBehaviour(from, to int, p place) (alwaysStays, alwaysChanges bool) {
+	alwaysStays, alwaysChanges = true, true
+	for _, run := range e.runsThatReached(to) {
+		if run[from].at(p).raw == "" || run[to].at(p).raw == "" {
+			return false, false
+		}
+		if stays(p, run[from], run[to]) {
+			alwaysChanges = false
+		} else {
+			alwaysStays = false
+		}
+	}
+	return alwaysStays, alwaysChanges
 }
