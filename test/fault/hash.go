@@ -18,20 +18,20 @@ const hashField = ".metadata.annotations.wherry.dev/applied"
 // for it. It drops the change if one of those fields is in changes already, or if Scenario.Ignore
 // covers one. It keeps a change that no field explains. The likeliest cause comes first.
 func (e *expectation) resolveHashes(changes []change, sourcesOf func(hash change) []place) (resolved []change) {
-	isAccountedFor := func(p place) bool {
-		return e.excluded(p) || slices.ContainsFunc(changes, func(c change) bool { return c.place == p })
-	}
-
 	for _, c := range changes {
-		var sources []place
-		if c.field == hashField {
-			sources = sourcesOf(c)
+		if c.field != hashField {
+			resolved = append(resolved, c)
+			continue
 		}
 
+		sources := sourcesOf(c)
 		switch {
 		case len(sources) == 0:
+			// No field explains the hash, so report the hash itself.
 			resolved = append(resolved, c)
-		case !slices.ContainsFunc(sources, isAccountedFor):
+		case e.anyIgnoredOrReported(sources, changes):
+			// The hash adds nothing to what the user already knows, so drop it.
+		default:
 			for _, p := range sources {
 				resolved = append(resolved, change{place: p, broken: cmp.Or(c.broken, "has another value")})
 			}
@@ -42,29 +42,53 @@ func (e *expectation) resolveHashes(changes []change, sourcesOf func(hash change
 	return resolved
 }
 
+// anyIgnoredOrReported reports whether one of places is covered by Scenario.Ignore, or is among the
+// reported changes.
+func (e *expectation) anyIgnoredOrReported(places []place, reported []change) bool {
+	for _, c := range reported {
+		if slices.Contains(places, c.place) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(places, e.excluded)
+}
+
 // hashSources returns the fields that can explain why a hash is not as expected at m. before is the
 // state at m.from.
 func (e *expectation) hashSources(hash change, m moment, before, got state) []place {
-	usual := e.states[0]
-	switch {
-	case hash.broken == "":
-		// The hash is compared with that of another run, where UIDs and random values differ anyway.
-		return slices.DeleteFunc(changedFields(hash.object, usual[m.step], got), func(p place) bool {
-			plain := got.at(p).plain
-			isAlias := plain == usual[m.step].at(p).plain && !strings.Contains(plain, someTime)
-			if isAlias {
-				return true
-			}
-			if e.excluded(p) {
-				return false
-			}
-			return e.random[p] || e.ignores(p)
-		})
-	case stays(hash.place, before, got):
-		return changedFields(hash.object, usual[m.from], usual[m.step])
-	default:
-		return changedFields(hash.object, before, got)
+	firstRun := e.states[0]
+	if hash.kind() != brokenRule {
+		// The hash should be the same as in the first run.
+		return e.sourcesBetweenRuns(hash.object, firstRun[m.step], got)
 	}
+
+	// The hash is a random value, so only its behaviour was checked.
+	if stays(hash.place, before, got) {
+		// It should have changed, so blame the fields that changed in the first run.
+		return changedFields(hash.object, firstRun[m.from], firstRun[m.step])
+	}
+	// It should have stayed the same, so blame the fields that changed in this run.
+	return changedFields(hash.object, before, got)
+}
+
+// sourcesBetweenRuns returns the fields that can explain why an object has different hashes in two
+// runs. It leaves out the fields that differ between any two runs.
+func (e *expectation) sourcesBetweenRuns(object string, want, got state) (sources []place) {
+	for _, p := range changedFields(object, want, got) {
+		// UIDs, generated names and addresses are equal once they are normalized. So are times, but
+		// a time is a likely source.
+		normalized := got.at(p).plain
+		if normalized == want.at(p).plain && !strings.Contains(normalized, someTime) {
+			continue
+		}
+
+		// Keep a field that Scenario.Ignore covers, so that resolveHashes excuses the hash too.
+		isCompared := !e.random[p] && !e.ignores(p)
+		if isCompared || e.excluded(p) {
+			sources = append(sources, p)
+		}
+	}
+	return sources
 }
 
 // changedFields returns the sorted fields of an object whose exact values differ between two
@@ -76,8 +100,12 @@ func changedFields(object string, before, after state) (places []place) {
 
 	old, current := before[object][0], after[object][0]
 	for _, field := range slices.Sorted(maps.Keys(merged(old, current))) {
-		p, raw := place{object, field}, current[field].raw
-		if raw != old[field].raw && raw != current[uidField].raw && field != hashField && !p.inStatus() {
+		p := place{object, field}
+		isOwnUID := current[field].raw == current[uidField].raw
+		if field == hashField || p.inStatus() || isOwnUID {
+			continue
+		}
+		if current[field].raw != old[field].raw {
 			places = append(places, p)
 		}
 	}
