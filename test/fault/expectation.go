@@ -23,10 +23,9 @@ type expectation struct {
 	runs [][]listing
 
 	// add derives these fields from runs.
-	states   [][]state      // runs, normalized for comparison
-	random   map[place]bool // fields that are always present, but with different values
-	optional map[place]bool // objects and fields that only some runs have
-	links    [][]link       // the relations between random values, by step
+	states [][]state // runs, normalized for comparison
+	noise  noise
+	links  [][]link // the relations between random values, by step
 }
 
 // newExpectation returns an empty expectation that ignores the entries of Scenario.Ignore.
@@ -70,41 +69,75 @@ func (e *expectation) add(run []listing) {
 	}
 
 	// Newly learned name patterns affect earlier runs too, so derive everything again.
-	e.states, e.links, e.random, e.optional = make([][]state, len(e.runs)), nil, map[place]bool{}, map[place]bool{}
-	for i, run := range e.runs {
-		for step, l := range run {
-			e.states[i] = append(e.states[i], e.state(l, e.written))
-			e.addNoise(compare(e.states[0][step], e.states[i][step]))
-		}
-	}
+	e.states = e.normalizeRuns()
+	e.noise = findNoise(e.states)
 
-	for step := range e.runs[0] {
-		e.links = append(e.links, e.findLinks(step))
+	// The links come last, because findLinks reads both e.states and e.noise.
+	e.links = make([][]link, len(e.runs[0]))
+	for step := range e.links {
+		e.links[step] = e.findLinks(step)
 	}
 }
 
-// addNoise marks the differences between two runs without a fault as random or optional.
-func (e *expectation) addNoise(changes []change) {
-	for _, c := range changes {
-		if c.field != "" && c.want != "" && c.got != "" {
-			e.random[c.place] = true
-			continue
-		}
-		e.optional[c.place] = true
-
-		// If one field has vanished and another has appeared, their closest common parent is a map
-		// or list with random keys. Make all of it optional.
-		parent := ""
-		for _, other := range changes {
-			if p := commonPrefix(c.field, other.field); c.object == other.object && c.got == "" && other.want == "" && len(p) > len(parent) {
-				parent = p
-			}
-		}
-		parent = parentOf(parent)
-		if parent != "" {
-			e.optional[place{c.object, parent}] = true
+func (e *expectation) normalizeRuns() [][]state {
+	states := make([][]state, len(e.runs))
+	for i, run := range e.runs {
+		for _, l := range run {
+			states[i] = append(states[i], e.state(l, e.written))
 		}
 	}
+	return states
+}
+
+// noise holds the places that differ between runs without a fault.
+type noise struct {
+	random   map[place]bool // fields that are always present, but with different values
+	optional map[place]bool // objects and fields that only some runs have
+}
+
+// findNoise compares each run with the first one, step by step.
+func findNoise(runs [][]state) noise {
+	n := noise{random: map[place]bool{}, optional: map[place]bool{}}
+	for _, run := range runs[1:] {
+		for step, s := range run {
+			n.mark(compare(runs[0][step], s))
+		}
+	}
+	return n
+}
+
+// mark records the differences between two runs without a fault as random or optional.
+func (n noise) mark(changes []change) {
+	for _, c := range changes {
+		if c.kind() == wrongValue {
+			n.random[c.place] = true
+		} else {
+			n.optional[c.place] = true
+		}
+
+		// If one field is missing and another is extra, their closest common parent is a map or list
+		// with random keys. Make all of it optional.
+		if c.kind() == missingField {
+			if parent := parentSharedWithExtraField(c.place, changes); parent != "" {
+				n.optional[place{c.object, parent}] = true
+			}
+		}
+	}
+}
+
+// parentSharedWithExtraField returns the path of the closest parent of p that also contains an
+// extra field, or "" if there is none.
+func parentSharedWithExtraField(p place, changes []change) string {
+	longest := ""
+	for _, c := range changes {
+		if c.object != p.object || c.kind() != extraField {
+			continue
+		}
+		if prefix := commonPrefix(p.field, c.field); len(prefix) > len(longest) {
+			longest = prefix
+		}
+	}
+	return parentOf(longest)
 }
 
 // parentOf removes the last element from a field path.
@@ -118,11 +151,11 @@ func (e *expectation) excluded(p place) bool {
 // ignores reports whether p is left out of comparisons, for any reason.
 func (e *expectation) ignores(p place) bool {
 	for ancestor := p; ancestor.field != ""; ancestor.field = parentOf(ancestor.field) {
-		if e.optional[ancestor] {
+		if e.noise.optional[ancestor] {
 			return true
 		}
 	}
-	return e.optional[p] || e.restless[p] || e.excluded(p)
+	return e.noise.optional[p] || e.restless[p] || e.excluded(p)
 }
 
 // A moment is the point in a run at which its objects are compared.
@@ -137,30 +170,13 @@ type moment struct {
 // differences returns how the objects of the given resources in l deviate from what is expected at
 // m. The likeliest cause comes first.
 func (e *expectation) differences(m moment, l listing, resources []string) []change {
-	want, got := e.states[0][m.step], e.state(l, resources)
-	if !slices.Equal(resources, e.written) {
-		want = e.state(e.runs[0][m.step], resources)
-	}
+	want, got := e.wantedState(m.step, resources), e.state(l, resources)
+	changes := slices.DeleteFunc(compare(want, got), func(c change) bool { return e.tolerates(c, m) })
 
-	// Random values, and the serial IDs of recreated objects, may differ as long as they exist.
-	changes := slices.DeleteFunc(compare(want, got), func(c change) bool {
-		if e.ignores(c.place) {
-			return true
-		}
-		if c.want == "" || c.got == "" {
-			return false
-		}
-		return e.random[c.place] || (m.recreated && isSerial(c))
-	})
-
+	// A state that the controllers never saw leaves no conditions, revisions or Jobs behind, so most
+	// differences are legitimate.
 	if m.skipped {
-		// A state that the controllers never saw leaves no conditions, revisions or Jobs behind, so
-		// most differences are legitimate. Report only resources that have too many objects
-		// although this step should have removed some.
-		return slices.DeleteFunc(changes, func(c change) bool {
-			wantCount := len(e.runs[0][m.step][c.resource()])
-			return c.field != "" || len(l[c.resource()]) <= wantCount || len(e.runs[0][m.step-1][c.resource()]) <= wantCount
-		})
+		return e.leftoverObjects(m.step, l, changes)
 	}
 
 	// Random values cannot be compared directly, so check how they behave.
@@ -177,20 +193,66 @@ func (e *expectation) differences(m moment, l listing, resources []string) []cha
 	return e.resolveHashes(changes, func(hash change) []place { return e.hashSources(hash, m, before, got) })
 }
 
+// wantedState returns the objects of the given resources after a step of the first run.
+func (e *expectation) wantedState(step int, resources []string) state {
+	if slices.Equal(resources, e.written) {
+		return e.states[0][step] // already normalized
+	}
+	return e.state(e.runs[0][step], resources)
+}
+
+// tolerates reports whether c is no sign of a bug at m.
+func (e *expectation) tolerates(c change, m moment) bool {
+	if e.ignores(c.place) {
+		return true
+	}
+
+	// Random values, and the serial IDs of recreated objects, may differ as long as they exist.
+	if c.kind() != wrongValue {
+		return false
+	}
+	return e.noise.random[c.place] || (m.recreated && isSerial(c))
+}
+
+// leftoverObjects returns the wrong counts among changes, but only for resources that have too many
+// objects in l although step should have removed some.
+func (e *expectation) leftoverObjects(step int, l listing, changes []change) (leftovers []change) {
+	firstRun := e.runs[0]
+	for _, c := range changes {
+		if c.kind() != wrongCount {
+			continue
+		}
+
+		resource := c.resource()
+		previousCount := len(firstRun[step-1][resource])
+		wantCount := len(firstRun[step][resource])
+		gotCount := len(l[resource])
+		if wantCount < previousCount && gotCount > wantCount {
+			leftovers = append(leftovers, c)
+		}
+	}
+	return leftovers
+}
+
 var digits = regexp.MustCompile(`\d+`)
 
 // isSerial reports whether c is a difference between serial IDs from an external system, such as
 // "disk-1" and "disk-2". A bare number counts only if the field's name ends in "id".
 func isSerial(c change) bool {
 	shape := digits.ReplaceAllString(c.want, "0")
-	return shape == digits.ReplaceAllString(c.got, "0") && (shape != "0" || strings.HasSuffix(strings.ToLower(c.field), "id"))
+	if shape != digits.ReplaceAllString(c.got, "0") {
+		return false
+	}
+
+	isBareNumber := shape == "0"
+	return !isBareNumber || strings.HasSuffix(strings.ToLower(c.field), "id")
 }
 
 // disagreement returns an error if the first two runs differ in which objects exist.
 func (e *expectation) disagreement() error {
 	for step, second := range e.states[1] {
 		changes := slices.DeleteFunc(compare(e.states[0][step], second), func(c change) bool {
-			return c.field != "" || e.excluded(c.place)
+			return c.kind() != wrongCount || e.excluded(c.place)
 		})
 		if len(changes) > 0 {
 			return fmt.Errorf("two runs have different results in step %d, so there is no baseline to compare with:\n%s\n"+

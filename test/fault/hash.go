@@ -83,7 +83,7 @@ func (e *expectation) sourcesBetweenRuns(object string, want, got state) (source
 		}
 
 		// Keep a field that Scenario.Ignore covers, so that resolveHashes excuses the hash too.
-		isCompared := !e.random[p] && !e.ignores(p)
+		isCompared := !e.noise.random[p] && !e.ignores(p)
 		if isCompared || e.excluded(p) {
 			sources = append(sources, p)
 		}

@@ -101,7 +101,7 @@ func (e *expectation) followed(s state) (places []place) {
 		for field := range instances[0] {
 			p := place{object, field}
 			v := s.at(p)
-			variesByRun := e.random[p] || field == uidField || s.isRestartTime(p)
+			variesByRun := e.noise.random[p] || field == uidField || s.isRestartTime(p)
 			if variesByRun && len(v.raw) >= minRandom && !incidental.MatchString(field) && !e.ignores(p) {
 				places = append(places, p)
 			}
@@ -124,7 +124,7 @@ func (e *expectation) runsThatReached(step int) (runs [][]state) {
 func (e *expectation) findLinks(step int) (links []link) {
 	var random []place
 	for _, p := range e.followed(e.states[0][step]) {
-		if e.random[p] {
+		if e.noise.random[p] {
 			random = append(random, p)
 		}
 	}
