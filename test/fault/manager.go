@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 
@@ -132,7 +133,14 @@ func (m *observedManager) started(ctx context.Context) bool {
 
 	ctx, cancel := context.WithTimeout(ctx, minQuiet)
 	defer cancel()
-	return (!m.hasWebhooks.Load() || m.GetWebhookServer().StartedChecker()(nil) == nil) && m.GetCache().WaitForCacheSync(ctx)
+
+	if m.hasWebhooks.Load() {
+		checkStarted := m.GetWebhookServer().StartedChecker()
+		if err := checkStarted(nil); err != nil {
+			return false
+		}
+	}
+	return m.GetCache().WaitForCacheSync(ctx)
 }
 
 // An activity is a snapshot of what the controllers are doing. A string is empty if it does not
@@ -153,6 +161,14 @@ type plannedRun struct {
 	due                time.Time
 }
 
+func (p plannedRun) request() reconcile.Request {
+	namespace, name, isNamespaced := strings.Cut(p.object, "/")
+	if !isNamespaced {
+		namespace, name = "", p.object
+	}
+	return reconcile.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: name}}
+}
+
 // activity reads the state of the controllers from the debug page. lastChange is when any object
 // last changed.
 func (m *observedManager) activity(lastChange time.Time) (a activity, err error) {
@@ -171,47 +187,65 @@ func (m *observedManager) activity(lastChange time.Time) (a activity, err error)
 
 // add merges the state of one controller into a.
 func (a *activity) add(c debugpage.Controller, lastChange time.Time) {
-	queued := 0
-	for _, n := range c.Ready {
-		queued += n
-	}
-
+	queuedPolls := 0
 	for _, o := range c.Objects {
-		var last debugpage.Run // the loop leaves the latest run here
-		for _, last = range o.Runs {
-			if last.Result == "panic" {
-				a.panicked = last.Error
-			}
-		}
-		if last.Result == controller.Terminal.Name {
-			a.terminal = last.Error
-		}
+		last := lastRun(o)
+		due := nextRun(o, last)
+		isScheduled := !due.IsZero()
+		a.addErrors(o, isScheduled)
 
 		a.known = append(a.known, plannedRun{c.Name, o.Name, time.Now()})
-		due := nextRun(o, last)
-		if !due.IsZero() {
+		if isScheduled {
 			a.planned = append(a.planned, plannedRun{c.Name, o.Name, due})
-			// A run that is scheduled after a terminal error is a timer, not a retry.
-			if last.Error != "" && last.Result != controller.Terminal.Name {
-				a.failing = last.Error
-			}
 		}
 
 		// An object is polling if it repeats the same run although nothing has changed. Slow polls
 		// can occupy all workers for ever, so a poll counts as work only if it takes more than
 		// twice as long as usual. A poll that waits in the queue does not count either.
-		isPolling := !due.IsZero() && last.Count > 1 && last.Last.After(lastChange)
-		switch running := !o.RunningSince.IsZero(); {
-		case running && (!isPolling || time.Since(o.RunningSince) > 2*last.Took.Duration):
+		isPolling := isScheduled && last.Count > 1 && last.Last.After(lastChange)
+		isRunning := !o.RunningSince.IsZero()
+		isOverlong := time.Since(o.RunningSince) > 2*last.Took.Duration
+		if isRunning && (!isPolling || isOverlong) {
 			a.busy = fmt.Sprintf("controller %s is reconciling %s", c.Name, o.Name)
-		case !running && isPolling && due.Before(time.Now()):
-			queued--
+		}
+		if !isRunning && isPolling && due.Before(time.Now()) {
+			queuedPolls++
 		}
 	}
 
-	if queued > 0 && a.busy == "" {
+	queued := 0
+	for _, n := range c.Ready {
+		queued += n
+	}
+	if queued > queuedPolls && a.busy == "" {
 		a.busy = fmt.Sprintf("controller %s has objects in its queue", c.Name)
 	}
+}
+
+// addErrors records the error of the latest run of o, and a panic in any of its runs.
+func (a *activity) addErrors(o debugpage.Object, isScheduled bool) {
+	for _, run := range o.Runs {
+		if run.Result == "panic" {
+			a.panicked = run.Error
+		}
+	}
+
+	last := lastRun(o)
+	switch {
+	case last.Result == controller.Terminal.Name:
+		// A run that is scheduled after a terminal error is a timer, not a retry.
+		a.terminal = last.Error
+	case last.Error != "" && isScheduled:
+		a.failing = last.Error
+	}
+}
+
+// lastRun returns the latest run of o, or the zero Run if there is none.
+func lastRun(o debugpage.Object) debugpage.Run {
+	if len(o.Runs) == 0 {
+		return debugpage.Run{}
+	}
+	return o.Runs[len(o.Runs)-1]
 }
 
 // nextRun returns when o will be reconciled again, or the zero time. Only the default queue reports
@@ -231,34 +265,32 @@ func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 	return time.Time{}
 }
 
-// enqueueEarly immediately queues those planned runs that are due after the given time, or all of
-// them for the zero time. That is legitimate, because a controller must expect a reconcile at any
-// moment.
+// enqueueEarly immediately queues those planned runs that are due after the given time.
 func (m *observedManager) enqueueEarly(planned []plannedRun, after time.Time) {
-	if len(planned) == 0 { // return before using m, which is nil while a process starts
+	var distant []plannedRun
+	for _, p := range planned {
+		if p.due.After(after) {
+			distant = append(distant, p)
+		}
+	}
+	m.enqueueAll(distant)
+}
+
+// enqueueAll immediately queues these runs, whenever they are due. That is legitimate, because a
+// controller must expect a reconcile at any moment.
+func (m *observedManager) enqueueAll(planned []plannedRun) {
+	if m == nil { // the process is still starting, so nothing is planned
 		return
 	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range planned {
-		var key reconcile.Request
-		var namespaced bool
-		key.Namespace, key.Name, namespaced = strings.Cut(p.object, "/")
-		if !namespaced {
-			key.Namespace, key.Name = "", p.object
-		}
-
 		for _, q := range m.queues[p.controller] {
-			if p.due.After(after) {
-				q.Add(key)
-			}
+			q.Add(p.request())
 		}
 	}
 }
-
-// enqueueAll immediately queues all of these runs, whenever they are due.
-func (m *observedManager) enqueueAll(planned []plannedRun) { m.enqueueEarly(planned, time.Time{}) }
 
 // hasQueuedRequests reports whether a request waits for a worker of any controller.
 func (m *observedManager) hasQueuedRequests() bool {
