@@ -105,6 +105,9 @@ func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err er
 		status, err = http.StatusInternalServerError, nil
 	case tooMany:
 		status = http.StatusTooManyRequests
+	case "":
+	default:
+		panic(fmt.Sprintf("an outside call cannot have the fault %q; copy %s from a report", fault, planVariable))
 	}
 
 	// Describe both for the report.

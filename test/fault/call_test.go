@@ -98,3 +98,17 @@ func TestResultOfACallWithoutAFault(t *testing.T) {
 	expect.ErrorIs(t, "error", err, errFull)
 	expect.Equal(t, "answer in the report", mgr.traffic.requests[0].answer, "the disk is full")
 }
+
+// A plan that was written by hand can name a fault that only a write or a step can have. The
+// failure must point to the plan, or it would look like a bug in the reconciler.
+func TestFaultThatACallCannotHave(t *testing.T) {
+	mgr := managerWithFault(t, conflict)
+	defer func() {
+		want := `an outside call cannot have the fault "conflict for"; copy WHERRY_FAULT from a report`
+		expect.Equal(t, "panic", fmt.Sprint(recover()), want)
+	}()
+
+	_, err := Call(t.Context(), mgr, "Exec", func(context.Context) (int, error) { return 0, nil })
+
+	t.Errorf("Call returned the error %v, want a panic", err)
+}
