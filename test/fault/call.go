@@ -18,13 +18,22 @@ import (
 type call struct {
 	name string
 	kind callKind
+}
 
-	// send performs the call. answer is shown in the report, and content distinguishes the call
-	// from others with the same name.
-	send func() (answer, content string, err error)
+// A reply is what the outside system returned for a call.
+type reply[T any] struct {
+	value   T
+	err     error
+	summary string // describes a successful call in the report
+	content string // distinguishes the call from others with the same name
+}
 
-	// sendLate performs the call after the caller has given up on it, and discards the result.
-	sendLate func(context.Context)
+// answer describes the reply for the report.
+func (r reply[T]) answer() string {
+	if r.err != nil {
+		return r.err.Error()
+	}
+	return r.summary
 }
 
 type callKind int
@@ -63,61 +72,75 @@ func (timeoutError) Timeout() bool        { return true }
 func (timeoutError) Temporary() bool      { return true }
 func (timeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// isFault reports whether err was injected, as opposed to returned by the outside system.
+// statusError is an injected HTTP status. Call and Transport turn it into an error or a response
+// for the controller, so its own text appears only in the report.
+type statusError struct{ code int }
+
+func (e statusError) Error() string { return fmt.Sprintf("the caller gets %d", e.code) }
+
+// isFault reports whether err is an injected timeout or the end of the process.
 func isFault(err error) bool {
 	return errors.Is(err, timeoutError{}) || errors.Is(err, errProcessEnded)
 }
 
-// make performs the call, and injects the plan's fault if it applies to this call. A non-zero
-// status is an HTTP error that the controller must get in place of the real response.
-func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err error) {
+// makeCall performs c with send and returns its result, unless the plan has a fault for this call.
+// In that case it returns the injected error, and send runs now, later or never.
+func makeCall[T any](ctx context.Context, mgr manager.Manager, c call, send func(context.Context) reply[T]) (T, error) {
+	var zero T
 	observed, ok := mgr.(*observedManager)
 	if !ok {
-		return 0, errOtherManager
+		return zero, errOtherManager
 	}
 	p, t := observed.process, observed.traffic
 	if p.ctx.Err() != nil {
-		return 0, errProcessEnded
+		return zero, errProcessEnded
+	}
+
+	r, fault := t.beginCall(ctx, c, p.number)
+	if fault == "" {
+		result := send(ctx)
+		t.endCall(r, result.answer(), result.content)
+		return result.value, result.err
 	}
 
 	// Decide what the outside system sees: the call arrives now, later or never.
-	r, fault := t.beginCall(ctx, c, p.number)
 	answer, content := "not sent", ""
 	switch fault {
-	case "", endsAfter, timeoutStored, serverErrorStored:
-		answer, content, err = c.send()
-		if err != nil {
-			answer = err.Error()
-		}
+	case endsAfter, timeoutStored, serverErrorStored:
+		result := send(ctx)
+		answer, content = result.answer(), result.content
 	case arrivesLate, leaderChanges:
 		answer = "on its way"
-		t.holdCall(r, c.sendLate)
+		t.holdCall(func(ctx context.Context) {
+			send(ctx) // nobody waits for the reply
+			t.recordArrival(r)
+		})
 	}
 
 	// Decide what the controller sees.
+	err := injectedError(fault)
+	if errors.Is(err, errProcessEnded) {
+		p.end()
+	}
+
+	t.endCall(r, fmt.Sprintf("%s%s, but %s", faultMark, answer, strings.TrimPrefix(err.Error(), errorMark)), content)
+	return zero, err
+}
+
+// injectedError returns the error that replaces the result of a call with this fault.
+func injectedError(fault string) error {
 	switch fault {
 	case endsBefore, endsAfter, leaderChanges:
-		p.end()
-		err = errProcessEnded
+		return errProcessEnded
 	case timeoutStored, timeoutUnsent, arrivesLate:
-		err = timeoutError{}
+		return timeoutError{}
 	case serverError, serverErrorStored:
-		status, err = http.StatusInternalServerError, nil
+		return statusError{http.StatusInternalServerError}
 	case tooMany:
-		status = http.StatusTooManyRequests
-	case "":
+		return statusError{http.StatusTooManyRequests}
 	default:
 		panic(fmt.Sprintf("an outside call cannot have the fault %q; copy %s from a report", fault, planVariable))
 	}
-
-	// Describe both for the report.
-	if status != 0 {
-		answer = fmt.Sprintf("%s%s, but the caller gets %d", faultMark, answer, status)
-	} else if fault != "" {
-		answer = fmt.Sprintf("%s%s, but %s", faultMark, answer, strings.TrimPrefix(err.Error(), errorMark))
-	}
-	t.endCall(r, answer, content)
-	return status, err
 }
 
 // beginCall records a call that is about to be made. It returns the record, and the fault to inject
@@ -138,21 +161,21 @@ func (t *traffic) endCall(r *request, answer, content string) {
 	r.answer, r.outside.content = answer, timePattern.ReplaceAllString(content, someTime)
 }
 
-// holdCall stores a call that is to arrive late, for takeHeldCall. When the call is finally sent,
-// its arrival gets a line of its own in the report.
-func (t *traffic) holdCall(r *request, send func(context.Context)) {
+// holdCall stores a call that is to arrive late, for takeHeldCall.
+func (t *traffic) holdCall(send func(context.Context)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.heldCall = func(ctx context.Context) {
-		send(ctx)
+	t.heldCall = send
+}
 
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		arrival := &request{name: r.name, inStep: r.inStep, step: t.step, process: r.process, outside: r.outside}
-		arrival.answer = "<== it arrives now"
-		t.requests = append(t.requests, arrival)
-		t.touch()
-	}
+// recordArrival gives the late arrival of r a line of its own in the report.
+func (t *traffic) recordArrival(r *request) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	arrival := &request{name: r.name, inStep: r.inStep, step: t.step, process: r.process, outside: r.outside}
+	arrival.answer = "<== it arrives now"
+	t.requests = append(t.requests, arrival)
+	t.touch()
 }
 
 // takeHeldCall removes and returns the call that holdCall has stored, or nil if there is none.

@@ -38,16 +38,14 @@ func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 // do must use the context that it gets, and must not change variables of the caller. To simulate a
 // call that arrives late, Explore runs do after Call has returned a timeout.
 func Call[T any](ctx context.Context, mgr manager.Manager, name string, do func(context.Context) (T, error)) (T, error) {
-	var result, zero T
-	c := call{name: name, sendLate: func(ctx context.Context) { _, _ = do(ctx) }}
-	c.send = func() (answer, content string, err error) {
-		result, err = do(ctx)
-		return "ok", "", err
-	}
+	result, err := makeCall(ctx, mgr, call{name: name, kind: anyCall}, func(ctx context.Context) reply[T] {
+		value, err := do(ctx)
+		return reply[T]{value: value, err: err, summary: "ok"}
+	})
 
-	status, err := c.make(ctx, mgr)
-	if status != 0 {
-		return zero, fmt.Errorf("%s%s", errorMark, http.StatusText(status))
+	var zero T
+	if status, ok := errors.AsType[statusError](err); ok {
+		return zero, errors.New(errorMark + http.StatusText(status.code))
 	}
 	if isFault(err) {
 		return zero, err
@@ -67,38 +65,25 @@ func (t *outsideTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 		return nil, err
 	}
 
-	var res *http.Response
 	c := call{name: req.Method + " " + withoutIDs(req.URL.Path), kind: writingRequest}
 	if req.Method == "" || req.Method == http.MethodGet || req.Method == http.MethodHead {
 		c.kind = readingRequest
 	}
-	c.send = func() (answer, content string, err error) {
-		var responseBody []byte
-		res, responseBody, err = t.exchange(req.Context(), req, requestBody)
-		if err != nil {
-			return "", "", err
-		}
-		return fmt.Sprint(res.StatusCode), fmt.Sprintf("%s %s", requestBody, responseBody), nil
-	}
 
-	// A late call needs its own copy of the request, because the caller may have reused req by
-	// then. Nobody waits for its response.
-	lateReq := req.Clone(req.Context())
-	c.sendLate = func(ctx context.Context) { _, _, _ = t.exchange(ctx, lateReq, requestBody) }
-
-	status, err := c.make(req.Context(), t.mgr)
-	switch {
-	case err != nil:
-		return nil, err
-	case status != 0:
-		return failureResponse(req, status), nil
+	// A late call needs its own copy of the request, because the caller may have reused req by then.
+	saved := req.Clone(req.Context())
+	res, err := makeCall(req.Context(), t.mgr, c, func(ctx context.Context) reply[*http.Response] {
+		return t.exchange(ctx, saved, requestBody)
+	})
+	if status, ok := errors.AsType[statusError](err); ok {
+		return failureResponse(req, status.code), nil
 	}
-	return res, nil
+	return res, err
 }
 
-// exchange sends a copy of req with the given body. It returns the response and the content of its
-// body, which can also still be read from the response.
-func (t *outsideTransport) exchange(ctx context.Context, req *http.Request, body []byte) (*http.Response, []byte, error) {
+// exchange sends a copy of req with the given body. It buffers the body of the response, so that
+// the caller can still read it.
+func (t *outsideTransport) exchange(ctx context.Context, req *http.Request, body []byte) reply[*http.Response] {
 	req = req.Clone(ctx)
 	req.Body = http.NoBody
 	if len(body) > 0 {
@@ -107,15 +92,15 @@ func (t *outsideTransport) exchange(ctx context.Context, req *http.Request, body
 
 	res, err := t.next.RoundTrip(req)
 	if err != nil {
-		return nil, nil, err
+		return reply[*http.Response]{err: err}
 	}
 
 	responseBody, err := readAndClose(res.Body)
 	if err != nil {
-		return nil, nil, err
+		return reply[*http.Response]{err: err}
 	}
 	res.Body = io.NopCloser(bytes.NewReader(responseBody))
-	return res, responseBody, nil
+	return reply[*http.Response]{value: res, summary: fmt.Sprint(res.StatusCode), content: fmt.Sprintf("%s %s", body, responseBody)}
 }
 
 func readAndClose(body io.ReadCloser) ([]byte, error) {
