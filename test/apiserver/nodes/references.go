@@ -40,83 +40,129 @@ type references struct {
 	failed error
 }
 
-// check fetches the named object with get, and returns an error if it is missing or fails validate.
-// kind must be spelled as in the kubelet's messages.
-func check[T any](
-	r *references, kind string, get func(context.Context, string, metav1.GetOptions) (T, error), name string, validate func(T) error,
-) error {
+// fetch reads the named object with get. If the object is missing, the error has the kubelet's
+// wording, so kind must be spelled as in the kubelet's messages. If the request fails for another
+// reason, fetch also stores the error in r.failed.
+func fetch[T any](r *references, kind string, get func(context.Context, string, metav1.GetOptions) (*T, error), name string) (*T, error) {
 	// The API server does not validate the names that volumes refer to.
 	if name == "" || len(rest.IsValidPathSegmentName(name)) > 0 {
-		return fmt.Errorf("invalid resource name %q", name)
+		return nil, fmt.Errorf("invalid resource name %q", name)
 	}
 
 	obj, err := get(r.ctx, name, metav1.GetOptions{})
-	if err == nil {
-		return validate(obj)
-	}
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s %q not found", kind, name)
+		return nil, fmt.Errorf("%s %q not found", kind, name)
 	}
-	r.failed = err
-	return err
+	if err != nil {
+		r.failed = err
+		return nil, err
+	}
+	return obj, nil
 }
 
-// secret checks that the named Secret exists, unless it is optional. The Secret must also contain
-// key, which an environment variable refers to, and items, which a volume refers to. Both may be
-// empty.
-func (r *references) secret(name string, optional *bool, key string, items ...core.KeyToPath) error {
+func (r *references) getSecret(name string) (*core.Secret, error) {
+	return fetch(r, "secret", r.client.Secrets(r.pod.Namespace).Get, name)
+}
+
+func (r *references) getConfigMap(name string) (*core.ConfigMap, error) {
+	return fetch(r, "configmap", r.client.ConfigMaps(r.pod.Namespace).Get, name)
+}
+
+// checkSecret checks that a required Secret exists and contains the given items, if any.
+func (r *references) checkSecret(name string, optional *bool, items []core.KeyToPath) error {
 	if ptr.Deref(optional, false) {
 		return nil
 	}
-
-	return check(r, "secret", r.client.Secrets(r.pod.Namespace).Get, name, func(s *core.Secret) error {
-		if _, ok := s.Data[key]; key != "" && !ok {
-			return fmt.Errorf("couldn't find key %s in Secret %s/%s", key, s.Namespace, name)
-		}
-		// Build the volume's content only to get the kubelet's error for a missing item.
-		_, err := secret.MakePayload(items, s, new(int32), nil, false)
+	s, err := r.getSecret(name)
+	if err != nil {
 		return err
-	})
+	}
+
+	// Build the volume's content only to get the kubelet's error for a missing item.
+	_, err = secret.MakePayload(items, s, new(int32), nil, false)
+	return err
 }
 
-// configMap is like secret, but for a ConfigMap. Only items may refer to binaryData; key must be in
-// data.
-func (r *references) configMap(name string, optional *bool, key string, items ...core.KeyToPath) error {
+// checkConfigMap is like checkSecret, but for a ConfigMap.
+func (r *references) checkConfigMap(name string, optional *bool, items []core.KeyToPath) error {
 	if ptr.Deref(optional, false) || name == rootCA {
 		return nil
 	}
-
-	return check(r, "configmap", r.client.ConfigMaps(r.pod.Namespace).Get, name, func(m *core.ConfigMap) error {
-		if _, ok := m.Data[key]; key != "" && !ok {
-			return fmt.Errorf("couldn't find key %s in ConfigMap %s/%s", key, m.Namespace, name)
-		}
-		_, err := configmap.MakePayload(items, m, new(int32), nil, false)
+	m, err := r.getConfigMap(name)
+	if err != nil {
 		return err
-	})
+	}
+
+	_, err = configmap.MakePayload(items, m, new(int32), nil, false)
+	return err
+}
+
+// checkSecretKey checks that the key that an environment variable requires exists.
+func (r *references) checkSecretKey(ref *core.SecretKeySelector) error {
+	if ptr.Deref(ref.Optional, false) {
+		return nil
+	}
+	s, err := r.getSecret(ref.Name)
+	if err != nil {
+		return err
+	}
+
+	if _, ok := s.Data[ref.Key]; !ok {
+		return fmt.Errorf("couldn't find key %s in Secret %s/%s", ref.Key, s.Namespace, ref.Name)
+	}
+	return nil
+}
+
+// checkConfigMapKey is like checkSecretKey, but for a ConfigMap. Unlike a volume, a variable cannot
+// refer to binaryData.
+func (r *references) checkConfigMapKey(ref *core.ConfigMapKeySelector) error {
+	if ptr.Deref(ref.Optional, false) || ref.Name == rootCA {
+		return nil
+	}
+	m, err := r.getConfigMap(ref.Name)
+	if err != nil {
+		return err
+	}
+
+	if _, ok := m.Data[ref.Key]; !ok {
+		return fmt.Errorf("couldn't find key %s in ConfigMap %s/%s", ref.Key, m.Namespace, ref.Name)
+	}
+	return nil
 }
 
 // environment returns the first error that keeps the environment variables of c from being set.
-func (r *references) environment(c *core.Container) (err error) {
+func (r *references) environment(c *core.Container) error {
 	for _, source := range c.EnvFrom {
+		var err error
 		switch {
-		case err != nil: // keep the first error
 		case source.SecretRef != nil:
-			err = r.secret(source.SecretRef.Name, source.SecretRef.Optional, "")
+			err = r.checkSecret(source.SecretRef.Name, source.SecretRef.Optional, nil)
 		case source.ConfigMapRef != nil:
-			err = r.configMap(source.ConfigMapRef.Name, source.ConfigMapRef.Optional, "")
+			err = r.checkConfigMap(source.ConfigMapRef.Name, source.ConfigMapRef.Optional, nil)
+		}
+		if err != nil {
+			return err
 		}
 	}
 
 	for _, variable := range c.Env {
-		switch source := variable.ValueFrom; {
-		case err != nil, source == nil:
+		source := variable.ValueFrom
+		if source == nil {
+			continue
+		}
+
+		var err error
+		switch {
 		case source.SecretKeyRef != nil:
-			err = r.secret(source.SecretKeyRef.Name, source.SecretKeyRef.Optional, source.SecretKeyRef.Key)
+			err = r.checkSecretKey(source.SecretKeyRef)
 		case source.ConfigMapKeyRef != nil:
-			err = r.configMap(source.ConfigMapKeyRef.Name, source.ConfigMapKeyRef.Optional, source.ConfigMapKeyRef.Key)
+			err = r.checkConfigMapKey(source.ConfigMapKeyRef)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // unmountable returns a message for each volume that a container uses and that cannot be mounted.
@@ -128,42 +174,53 @@ func (r *references) unmountable() (messages []string) {
 		}
 
 		if name := claimName(r.pod, &v); name != "" {
-			if err := check(r, "persistentvolumeclaims",
-				r.client.PersistentVolumeClaims(r.pod.Namespace).Get, name, checkBound); err != nil {
+			if err := r.checkClaim(name); err != nil {
 				messages = append(messages,
 					fmt.Sprintf("Unable to attach or mount volumes: error processing PVC %s/%s: %v", r.pod.Namespace, name, err))
 			}
-		} else if err := r.files(&v); err != nil {
+		} else if err := r.checkFiles(&v); err != nil {
 			messages = append(messages, fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", v.Name, err))
 		}
 	}
 	return messages
 }
 
-// files checks the Secrets and ConfigMaps that provide the files of v, and returns the first error.
-func (r *references) files(v *core.Volume) (err error) {
+// checkFiles checks the Secrets and ConfigMaps that provide the files of v, and returns the first
+// error.
+func (r *references) checkFiles(v *core.Volume) error {
 	switch {
 	case v.Secret != nil:
-		return r.secret(v.Secret.SecretName, v.Secret.Optional, "", v.Secret.Items...)
+		return r.checkSecret(v.Secret.SecretName, v.Secret.Optional, v.Secret.Items)
 	case v.ConfigMap != nil:
-		return r.configMap(v.ConfigMap.Name, v.ConfigMap.Optional, "", v.ConfigMap.Items...)
-	case v.Projected == nil:
-		return nil
+		return r.checkConfigMap(v.ConfigMap.Name, v.ConfigMap.Optional, v.ConfigMap.Items)
+	case v.Projected != nil:
+		return r.checkProjections(v.Projected.Sources)
 	}
-
-	for _, source := range v.Projected.Sources {
-		switch {
-		case err != nil: // keep the first error
-		case source.Secret != nil:
-			err = r.secret(source.Secret.Name, source.Secret.Optional, "", source.Secret.Items...)
-		case source.ConfigMap != nil:
-			err = r.configMap(source.ConfigMap.Name, source.ConfigMap.Optional, "", source.ConfigMap.Items...)
-		}
-	}
-	return err
+	return nil
 }
 
-func checkBound(claim *core.PersistentVolumeClaim) error {
+func (r *references) checkProjections(sources []core.VolumeProjection) error {
+	for _, source := range sources {
+		var err error
+		switch {
+		case source.Secret != nil:
+			err = r.checkSecret(source.Secret.Name, source.Secret.Optional, source.Secret.Items)
+		case source.ConfigMap != nil:
+			err = r.checkConfigMap(source.ConfigMap.Name, source.ConfigMap.Optional, source.ConfigMap.Items)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkClaim checks that the named PVC exists and is bound.
+func (r *references) checkClaim(name string) error {
+	claim, err := fetch(r, "persistentvolumeclaims", r.client.PersistentVolumeClaims(r.pod.Namespace).Get, name)
+	if err != nil {
+		return err
+	}
 	if claim.Status.Phase != core.ClaimBound {
 		return errors.New("PVC is not bound")
 	}
