@@ -143,8 +143,8 @@ func injectedError(fault string) error {
 	}
 }
 
-// beginCall records a call that is about to be made. It returns the record, and the fault to inject
-// or "".
+// beginCall records a call that is about to be made. It returns the record and the fault to inject,
+// if any.
 func (t *traffic) beginCall(ctx context.Context, c call, process int) (*request, string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -152,8 +152,8 @@ func (t *traffic) beginCall(ctx context.Context, c call, process int) (*request,
 	return r, t.add(ctx, r)
 }
 
-// endCall records the result of a call. A call does not count as a change, or controllers that poll
-// would never appear idle.
+// endCall records the result of a call. A call does not count as a change, because controllers that
+// poll would then never appear idle.
 func (t *traffic) endCall(r *request, answer, content string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,10 +11,10 @@ import (
 	clusterevents "github.com/wherry-dev/wherry/test/internal/events"
 )
 
-// This file puts the likely cause of a failure at its beginning. It never makes a test fail.
+// This file makes failure reports begin with their likely cause. It never fails a test itself.
 
-// runBaseline runs the scenario without a fault, and notes a list whose order changes. If the
-// controllers poll, such a list makes any run fail at random, in ways that do not point to it.
+// runBaseline runs the scenario without a fault and records any list whose order changes. If the
+// controllers poll, an unstable order makes runs fail at random, with seemingly unrelated symptoms.
 func (x *exploration) runBaseline(ctx context.Context) (*run, error) {
 	r, err := x.run(ctx, plan{}, x.scenario.Settle)
 	if r != nil && x.report.orderHint == "" && !x.scenario.skips(orderPlan) {
@@ -23,8 +23,8 @@ func (x *exploration) runBaseline(ctx context.Context) (*run, error) {
 	return r, err
 }
 
-// explainBaseline adds the likely causes to the error of the runs without a fault. Call it before
-// the server is restored, which removes the events.
+// explainBaseline adds the likely causes to an error from the runs without a fault. Call it before
+// restoring the server, because restoring deletes the events.
 func (x *exploration) explainBaseline(err error) error {
 	err = fmt.Errorf("without any fault: %w", err)
 	if hint := x.report.orderHint; hint != "" {
@@ -58,7 +58,7 @@ func (r *run) findReorderedList() string {
 	return ""
 }
 
-// withOrderPlan adds orderPlan to plans. It comes first if it is likely to find something.
+// withOrderPlan adds orderPlan to plans: first if it is likely to find a bug, and otherwise last.
 func (r *report) withOrderPlan(plans []plan) []plan {
 	if r.orderHint != "" {
 		return slices.Insert(plans, 0, orderPlan)
@@ -70,7 +70,7 @@ func (r *report) withOrderPlan(plans []plan) []plan {
 // list alone proves nothing, because a correct controller may reorder it once.
 func (r *report) hasUnstableOrder() bool { return r.orderHint != "" && len(r.findings) > 0 }
 
-// orderFirst returns the findings, beginning with that of orderPlan, which may explain the others.
+// orderFirst returns the findings with orderPlan's first, because it may explain the others.
 func (r *report) orderFirst() []*finding {
 	i := slices.IndexFunc(r.findings, func(f *finding) bool { return f.plan == orderPlan })
 	if i < 0 {

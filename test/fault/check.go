@@ -13,12 +13,12 @@ import (
 // stepsKey is the context key under which check passes the run's *steps to TimesCreated.
 type stepsKey struct{}
 
-// TimesCreated returns how often an object of this kind and name has been created in the run. That
-// is 1 for an object that one step creates, but 2 in the plan that deletes it and creates it again.
-// Compare it with the number of creations that an outside system has counted.
+// TimesCreated returns how many times an object of this kind and name has been created in the
+// current run. If one step creates the object, that is normally 1, but 2 in the plan that deletes
+// and recreates it. Compare it with the number of creations that an outside system has counted.
 //
-// ctx must be the context that was passed to Check. TimesCreated panics if it is not, or if the
-// scheme lacks the object's kind.
+// TimesCreated panics if ctx is not the context that was passed to Check, or if the object's kind
+// is not registered in the scheme.
 func TimesCreated(ctx context.Context, object client.Object) int {
 	s, ok := ctx.Value(stepsKey{}).(*steps)
 	if !ok {
@@ -39,7 +39,7 @@ func TimesCreated(ctx context.Context, object client.Object) int {
 	return s.times[keyOf(mapping.Resource.GroupResource().String(), object.GetNamespace(), object.GetName())]
 }
 
-// check calls the Check of the scenario, if it has one.
+// check calls the scenario's Check function, if it has one.
 func (r *run) check(ctx context.Context) *problem {
 	if r.scenario.Check == nil {
 		return nil

@@ -186,8 +186,8 @@ var (
 	attempts = regexp.MustCompile(`(?i)(retries|attempts?|failures|reconciles|(retry|attempt|failure|error|reconcile)Count)$`)
 )
 
-// isTrace reports whether c is a harmless trace in the status: it shows how the object reached its
-// state, not that the state is different. A leftover injected error is never harmless.
+// isTrace reports whether c is a harmless trace in the status, one that only shows how the object
+// reached the same state. A leftover injected error is never harmless.
 func isTrace(c change, want, got fields) bool {
 	if !c.inStatus() || faultError.MatchString(c.got) {
 		return false

@@ -24,8 +24,8 @@ func needsStart(env *envtest.Environment) bool {
 	return server != nil && len(server.CA) > 0 && server.URL == nil //nolint:staticcheck // Start still sets URL, and Stop clears it
 }
 
-// startOwnServer starts env until the test ends. It never uses an existing cluster: Start would
-// overwrite the CRDs there, and Explore would then fail because it cannot take a snapshot.
+// startOwnServer starts env and stops it when the test ends. It never uses an existing cluster,
+// because Start would overwrite the CRDs there, and Explore would then fail to take a snapshot.
 func startOwnServer(t testing.TB, env *envtest.Environment, say func(line string)) {
 	t.Helper()
 	switch {

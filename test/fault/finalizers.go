@@ -25,7 +25,7 @@ func (s stuckObject) String() string {
 // stuck returns the objects whose deletion is still blocked after the last step by a finalizer that
 // the controllers have added.
 func (r *run) stuck() (all []stuckObject) {
-	// Finalizers with which a step created an object are not the controllers' responsibility.
+	// The controllers are not responsible for finalizers that a step set when it created an object.
 	stepFinalizers := map[string]bool{}
 	for _, creations := range r.steps.created {
 		for _, c := range creations {
@@ -71,8 +71,8 @@ func isBuiltInFinalizer(name string) bool {
 // checkFinalizers reports the stuck objects of a run without a fault.
 //
 // Normally it only adds a hint, because a finalizer may protect its object on purpose, and existing
-// scenarios that end this way must keep passing. It returns an error if the run has outside calls
-// through Transport or Call, which those scenarios do not use.
+// scenarios that end this way must keep passing. Those scenarios do not use Transport or Call, so
+// it returns an error if the run made an outside call.
 func (r *run) checkFinalizers() error {
 	stuck := r.stuck()
 	if len(stuck) == 0 {

@@ -10,13 +10,12 @@ import (
 	"strings"
 )
 
-// hashField is where keep stores a hash of a child with the rule Replace. It changes with any other
-// field, even with one that is not compared, such as a time. A report names that field instead.
+// hashField is where keep stores the hash of a child that has the Replace rule. Even a field that
+// is not compared, such as a time, changes the hash, so reports name that field instead.
 const hashField = ".metadata.annotations.wherry.dev/applied"
 
-// resolveHashes replaces each change of a hash with changes of the fields that sourcesOf returns
-// for it. It drops the change if one of those fields is in changes already, or if Scenario.Ignore
-// covers one. It keeps a change that no field explains. The likeliest cause comes first.
+// resolveHashes replaces each change of a hash with changes of the fields behind it, which
+// sourcesOf returns. It sorts the result so that the likeliest cause comes first.
 func (e *expectation) resolveHashes(changes []change, sourcesOf func(hash change) []place) (resolved []change) {
 	for _, c := range changes {
 		if c.field != hashField {

@@ -44,8 +44,8 @@ type observedManager struct {
 	hinters []extension.Hinter
 }
 
-// newManager creates the manager for the process p. It gets a debug page of its own, from which
-// activity reads the state of the controllers.
+// newManager creates the manager for process p, with its own debug page from which activity reads
+// the state of the controllers.
 func (r *run) newManager(p *process, config *rest.Config) (*observedManager, error) {
 	options := r.scenario.Options
 	options.Metrics.BindAddress = "0"
@@ -123,7 +123,7 @@ func (m *observedManager) keepQueue(ctx context.Context, q queue) error {
 	return nil
 }
 
-// started reports whether the manager leads, serves its webhooks and has filled its cache.
+// started reports whether the manager is elected, serves its webhooks and has synced its cache.
 func (m *observedManager) started(ctx context.Context) bool {
 	select {
 	case <-m.Elected():
@@ -143,8 +143,7 @@ func (m *observedManager) started(ctx context.Context) bool {
 	return m.GetCache().WaitForCacheSync(ctx)
 }
 
-// An activity is a snapshot of what the controllers are doing. A string is empty if it does not
-// apply.
+// An activity is a snapshot of what the controllers are doing. Fields that do not apply are empty.
 type activity struct {
 	busy     string // what is under way, apart from polls that change nothing
 	failing  string // the error of a reconcile that will be retried
@@ -248,8 +247,8 @@ func lastRun(o debugpage.Object) debugpage.Run {
 	return o.Runs[len(o.Runs)-1]
 }
 
-// nextRun returns when o will be reconciled again, or the zero time. Only the default queue reports
-// that, and only between runs. Otherwise the time is estimated from the result of the last run.
+// nextRun returns when o will next be reconciled, or the zero time. Only the default queue reports
+// this, and only between runs, so in other cases nextRun estimates it from the last run's result.
 func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 	if !o.NextRun.IsZero() {
 		return o.NextRun
@@ -292,7 +291,7 @@ func (m *observedManager) enqueueAll(planned []plannedRun) {
 	}
 }
 
-// hasQueuedRequests reports whether a request waits for a worker of any controller.
+// hasQueuedRequests reports whether any controller has a request that is waiting for a worker.
 func (m *observedManager) hasQueuedRequests() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

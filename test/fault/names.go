@@ -88,10 +88,10 @@ func commonPattern(a, b string) string {
 	return strings.Join(parts, "-")
 }
 
-// matchesPattern reports whether name differs from pattern only in the parts where that has a *.
+// matchesPattern reports whether name matches a pattern from commonPattern.
 func matchesPattern(name, pattern string) bool { return commonPattern(pattern, name) == pattern }
 
-// maxPrefix is how much of a generateName the server uses.
+// maxPrefix is the length to which the API server truncates a generateName.
 const maxPrefix = 58
 
 // maskedName returns the name of an object with * for its random parts.
@@ -139,7 +139,7 @@ func (n *naming) aliases(l listing) aliases {
 	return aliases{replacerOf(names), addresses}
 }
 
-// replacerOf returns a Replacer from the keys of names to their values that prefers longer keys.
+// replacerOf returns a Replacer that replaces each key of names with its value, longest key first.
 func replacerOf(names map[string]string) *strings.Replacer {
 	var pairs []string
 	for _, name := range slices.SortedFunc(maps.Keys(names), longestFirst) {

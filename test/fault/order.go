@@ -4,7 +4,7 @@
 package fault
 
 // This file finds lists whose order is unstable. A reconciler that builds a container's env from a
-// Go map writes the same items in another order now and then, and each time the pods restart.
+// Go map occasionally writes the same items in a different order, which restarts the pods.
 //
 // Explore runs the steps of a scenario once for each plan, and a plan usually injects one fault.
 // The plan in this file disturbs no request. Instead, when the controllers have finished a step, it
@@ -28,22 +28,22 @@ const (
 	// chance of never having seen the other order is about 1 in 5,000.
 	extraReconciles = 64
 
-	// queuePollInterval is the time between two checks of whether the work queues are empty.
+	// queuePollInterval is how often to check whether the work queues are empty.
 	queuePollInterval = time.Millisecond
 
 	// pauseBetweenRounds gives the reconcile that has emptied a queue some time to run.
 	pauseBetweenRounds = 2 * time.Millisecond
 )
 
-// reorderedRule follows the name of a reordered list in a report. It also tells such a list from
-// the other changes of a problem.
+// reorderedRule follows the name of a reordered list in a report. It also distinguishes a
+// reordering from a problem's other changes.
 const reorderedRule = "has changed its order"
 
 // checkOrder carries out orderPlan after a step; steps are numbered from 1. It returns a *problem
 // if an extra reconcile changes the order of a list.
 func (r *run) checkOrder(ctx context.Context, step int) error {
-	// Once the fault counts as injected, any unexpected difference in the objects ends the run.
-	// That must not happen before the last step, or the later steps would go unchecked.
+	// Don't mark the fault as injected until the last step. Once it is marked, any unexpected
+	// difference in the objects ends the run, which would leave later steps unchecked.
 	if step == len(r.scenario.Steps) {
 		r.traffic.markFaultInjected(step)
 	}
@@ -86,13 +86,13 @@ func (r *run) runExtraReconciles(ctx context.Context) ([]request, error) {
 // reconcileRepeatedly enqueues all objects that the controllers know, in extraReconciles rounds.
 // It gives up if requests are still queued when ctx ends or the deadline has passed.
 func (m *observedManager) reconcileRepeatedly(ctx context.Context, deadline time.Time) {
-	// The caller reads the activity again while it waits, and reports any error then.
+	// Ignore the error, because the caller reads the activity again and reports any error then.
 	current, _ := m.activity(time.Time{})
 
 	for range extraReconciles {
 		m.enqueueAll(current.known)
 
-		// A queue holds each object only once, so it must be empty before the next round.
+		// A queue deduplicates its requests, so let it drain before the next round.
 		for m.hasQueuedRequests() {
 			if ctx.Err() != nil || time.Now().After(deadline) {
 				return
@@ -110,9 +110,9 @@ func newOrderProblem(step int, where place) *problem {
 	return &problem{text: fmt.Sprintf(format, step, list(changes)), changes: changes}
 }
 
-// keepOnlyOrderProblem filters the result of a run of orderPlan. A problem other than a reordered
-// list need not be a bug, because so many reconciles may exhaust a fake or a retry limit. It is
-// replaced by errNotApplicable, which fails no test. Any other result is returned as it is.
+// keepOnlyOrderProblem filters the result of an orderPlan run. So many reconciles may exhaust a
+// fake or a retry limit, so any problem other than a reordered list becomes errNotApplicable, which
+// fails no test. Other results are returned unchanged.
 func keepOnlyOrderProblem(err error) error {
 	found, isProblem := errors.AsType[*problem](err)
 	if !isProblem {

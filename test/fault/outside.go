@@ -16,14 +16,14 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// Transport lets Explore inject faults into the HTTP requests to a system outside the cluster. Call
-// it in Setup, with the manager that Setup gets, and give the result to the client of that system.
-// next sends the requests; nil means http.DefaultTransport.
+// Transport returns a transport through which [Explore] injects faults into HTTP requests to a
+// system outside the cluster. Call it in Setup, with Setup's manager, and pass the result to that
+// system's client. Requests are sent with next, or with [http.DefaultTransport] if next is nil.
 //
 // Plans identify a request by its method and path. A path segment that contains a digit counts as
 // an ID and is written as *, unless it is a version such as v1.
 //
-// The transport reads each response to its end, so do not use it for a client that streams.
+// The transport buffers each response in full, so do not use it for a streaming client.
 func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 	if next == nil {
 		next = http.DefaultTransport
@@ -31,12 +31,12 @@ func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 	return &outsideTransport{mgr, next}
 }
 
-// Call is like [Transport], for a client that does not use HTTP. It calls do, unless the plan's
-// fault prevents that. name identifies the call in plans, such as "CreateBucket", and must be the
-// same in each run.
+// Call is like [Transport], but for a client that does not use HTTP. It calls do unless the plan's
+// fault prevents the call. The name, such as "CreateBucket", identifies the call in plans and must
+// be the same in every run.
 //
-// do must use the context that it gets, and must not change variables of the caller. To simulate a
-// call that arrives late, Explore runs do after Call has returned a timeout.
+// The function do must use the context passed to it and must not modify the caller's variables,
+// because Explore simulates a late call by running do after Call has already returned an error.
 func Call[T any](ctx context.Context, mgr manager.Manager, name string, do func(context.Context) (T, error)) (T, error) {
 	result, err := makeCall(ctx, mgr, call{name: name, kind: anyCall}, func(ctx context.Context) reply[T] {
 		value, err := do(ctx)
@@ -133,8 +133,7 @@ var (
 	versionSegment = regexp.MustCompile(`^v\d{1,2}((alpha|beta)\d*)?$`)
 )
 
-// withoutIDs replaces the path segments that look like IDs by *, since they may differ between
-// runs.
+// withoutIDs masks the path segments that look like IDs, since they may differ between runs.
 func withoutIDs(path string) string {
 	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	for i, part := range parts {

@@ -13,11 +13,11 @@ import (
 // Some faults hold back events or a call, and pause until the controllers are idle. Controllers
 // that wait for what is held back may never become idle, so the pause has limits.
 const (
-	// heldQuiet is how long nothing must have changed for the controllers to count as idle.
+	// heldQuiet is how long the controllers must go without a change to count as idle.
 	heldQuiet = 100 * time.Millisecond
 
-	// maxHeldWrites ends the pause for a controller that keeps writing. It is allowed this many
-	// requests more than a whole run without a fault has.
+	// maxHeldWrites ends the pause for a controller that keeps writing. It is how many requests the
+	// controller may send beyond the total of a run without a fault.
 	maxHeldWrites = 20
 
 	// maxHeld ends the pause for a controller that blocks inside its reconcile.
@@ -29,8 +29,8 @@ const (
 )
 
 // pause waits until the controllers are idle or a limit is reached, and returns their last
-// activity. They must be seen idle minLooks times in a row. Elapsed time alone is not enough,
-// because on a busy machine they may not have had a chance to run.
+// activity. It must see them idle minLooks times in a row, because on a busy machine time can pass
+// without them having a chance to run.
 func (r *run) pause(ctx context.Context) (activity, error) {
 	end, maxRequests := time.Now().Add(deadline.Limit(maxHeld)), r.traffic.count()+r.usualWrites+maxHeldWrites
 	idleChecks, changedAt := 0, r.traffic.lastChange()

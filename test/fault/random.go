@@ -85,7 +85,7 @@ func (l link) holdsIn(s state) bool { return l.holds(s.at(l.a).raw, s.at(l.b).ra
 // minRandom is the minimum length of a checked value. Shorter values could match by chance.
 const minRandom = 4
 
-// incidental matches fields that any reconcile may rewrite, so that their changes mean nothing.
+// incidental matches fields whose changes mean nothing, because any reconcile may rewrite them.
 var incidental = regexp.MustCompile(`(?i)(\.message|resource-?version|reconcile-?id)$|^\.status\..*(time|duration|seconds|millis|latency)$`)
 
 // isRestartTime reports whether p is a timestamp in a pod template, which controllers write to

@@ -31,8 +31,8 @@ func contentsOf(l listing) contentsByUID {
 	return contents
 }
 
-// objectWithoutStatus decodes the response to a write, and reports whether it is an object. It
-// removes the status, because reordering a list there restarts no pod.
+// objectWithoutStatus decodes the response to a write and reports whether it is an object. It
+// removes the status, because reordering a list there does not restart any pods.
 func (r *request) objectWithoutStatus() (object unstructured.Unstructured, ok bool) {
 	if err := object.UnmarshalJSON(r.result); err != nil {
 		return unstructured.Unstructured{}, false
@@ -107,8 +107,8 @@ func pathOfItem(listPath string, index int, item any) string {
 	return fmt.Sprintf("%s[%d]", listPath, index)
 }
 
-// sortedTexts returns a form of a list that does not depend on its order. Equal items have equal
-// texts, because fmt sorts the keys of maps.
+// sortedTexts returns an order-independent form of a list. Equal items produce equal text, because
+// fmt sorts map keys.
 func sortedTexts(items []any) []string {
 	var texts []string
 	for _, item := range items {

@@ -23,7 +23,7 @@ type state map[string][]fields
 // fields are the values of an object by path, such as ".spec.ports[http].port".
 type fields map[string]value
 
-// A value is the content of a scalar field, both as it is and normalized.
+// A value is the content of a scalar field, in both raw and normalized form.
 type value struct {
 	raw   string
 	plain string // with times, UIDs, generated names and addresses replaced
@@ -74,7 +74,7 @@ var (
 	bookkeeping = regexp.MustCompile(`^\.(apiVersion|kind|metadata\.(creationTimestamp|generation|managedFields|name|resourceVersion|` +
 		`annotations\.(deployment\.kubernetes\.io/revision|deprecated\.daemonset\.template\.generation)))$`)
 
-	// assigned matches the fields that the cluster chooses anew when an object is recreated.
+	// assigned matches the fields that the cluster reassigns when an object is recreated.
 	assigned = regexp.MustCompile(`^(pods\.(spec\.nodeName|status\.(hostIP|podIP|.*containerID))|services\.status\.loadBalancer|` +
 		`persistentvolumeclaims\..*/selected-node)`)
 
@@ -143,9 +143,9 @@ func numbered(seen map[string]int, key string) string {
 	return key
 }
 
-// addList adds the items of a list. The order of most lists shows only what was written first, so
-// items are sorted and, where possible, addressed by a key instead of an index. The few lists whose
-// order has a meaning keep it.
+// addList adds the items of a list. In most lists the order only reflects what was written first,
+// so items are sorted and, where possible, addressed by key instead of index. The few lists whose
+// order matters are not sorted.
 func (f flattener) addList(path string, items []any) {
 	ordered := slices.Contains([]string{"args", "command", "initContainers"}, path[strings.LastIndex(path, ".")+1:])
 	if !ordered {
@@ -183,7 +183,7 @@ func (f flattener) itemKey(item any) string {
 	return f.plain("", strings.Join(parts, "/"))
 }
 
-// plain normalizes text, the value at path, by putting placeholders in place of whatever differs
+// plain normalizes text, the value at path, by substituting placeholders for whatever differs
 // between two correct runs.
 func (f flattener) plain(path, text string) string {
 	switch {

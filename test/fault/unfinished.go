@@ -13,12 +13,12 @@ import (
 const unfinishedHint = "an extra reconcile changed %s; if the reconciler relies on its status update to trigger the next reconcile, " +
 	"continue in the same reconcile, or remove IgnoreOwnStatus or the predicate that drops this event"
 
-// hintAtUnfinished adds a hint for each object whose status was changed by the extra reconciles of
-// orderPlan after a step. writes are the writes of those reconciles.
+// hintAtUnfinished adds a hint for each object whose status was changed by writes, which come from
+// orderPlan's extra reconciles after a step.
 //
-// Such a change suggests that the reconciler stopped halfway, and relies on a reconcile that may
-// never come in a cluster. It does not fail the test, because so many reconciles may also have
-// exhausted a fake or a retry limit.
+// Such a change suggests that the reconciler stopped halfway and relies on a reconcile that may
+// never come in a cluster. It is only a hint, because so many reconciles may instead have exhausted
+// a fake or a retry limit.
 func (r *run) hintAtUnfinished(ctx context.Context, step int, writes []request) error {
 	var resources []string
 	for _, write := range writes {
