@@ -38,9 +38,9 @@ func (cloud) LoadBalancer() (cloudprovider.LoadBalancer, bool) { return balancer
 // balancers implements cloudprovider.LoadBalancer. It assigns addresses, but forwards no traffic.
 type balancers struct{}
 
-// EnsureLoadBalancer returns the address that the Service requests, or else one in 198.18.0.0/16,
-// which is reserved for tests. The last two bytes come from the ClusterIP, so the address is unique
-// and stays the same after a restart.
+// EnsureLoadBalancer returns the address that the Service requests, or else one from 198.18.0.0/16,
+// a range reserved for testing. Its last two bytes come from the ClusterIP, which makes it unique
+// and stable across restarts.
 func (balancers) EnsureLoadBalancer(_ context.Context, _ string, s *core.Service, _ []*core.Node) (*core.LoadBalancerStatus, error) {
 	clusterIP, err := netip.ParseAddr(s.Spec.ClusterIP)
 	if err != nil {

@@ -3,7 +3,7 @@
 
 package controllers
 
-// Garbage is another name of the garbage collector.
+// Garbage is an old name for the garbage collector.
 //
 // Deprecated: Use [GarbageCollector].
 const Garbage = "garbage"

@@ -30,14 +30,14 @@ func startMigrator(s *Set) error {
 	}
 
 	s.running.Go(func() {
-		// The garbage collector sets s.graph, and may be started after this controller.
+		// Wait for the garbage collector, which sets s.graph and may be started after this controller.
 		<-s.started
 		if s.graph == nil || !utilfeature.DefaultFeatureGate.Enabled(features.StorageVersionMigrator) {
 			return
 		}
 
-		// Use a separate factory, for which the server does not wait. Otherwise the server could
-		// not start if a flag has turned off the migration API.
+		// Use a separate factory that the server doesn't wait for. Otherwise the server would be unable
+		// to start whenever a flag disables the migration API.
 		factory := informers.NewSharedInformerFactory(s.client, 0)
 		defer factory.Shutdown()
 		migrations := factory.Storagemigration().V1().StorageVersionMigrations()

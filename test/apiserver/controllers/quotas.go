@@ -19,16 +19,16 @@ const (
 	// seconds.
 	quotaDiscoveryPeriod = 5 * time.Second
 
-	// quotaResyncPeriod is how often the usage of all quotas is recounted. Kubernetes uses 5
-	// minutes, but a quota on a new kind has to wait for the next recount.
+	// quotaResyncPeriod is how often the usage of all quotas is recounted. Kubernetes' 5 minutes would
+	// be too long here, because a quota on a new kind has to wait for the next recount.
 	//
-	// The period must not be very short either. A recount misses any object that is admitted but
-	// not yet stored, and the quota then allows one object too many.
+	// The period must not be very short either, because a recount misses any object that has been
+	// admitted but not yet stored, and the quota then allows one object too many.
 	quotaResyncPeriod = 10 * time.Second
 )
 
-// startQuotas starts the controller that keeps the status of ResourceQuotas up to date. Admission
-// enforces a quota on the basis of that status.
+// startQuotas starts the controller that maintains the status of ResourceQuotas, which admission
+// relies on to enforce them.
 func startQuotas(s *Set) error {
 	factory := quotaInformers{typed: s.shared, metadata: s.metadata}
 	config, err := install.NewQuotaConfigurationForControllers(generic.ListerFuncForResourceFunc(factory.ForResource), s.shared)
@@ -55,7 +55,7 @@ func startQuotas(s *Set) error {
 
 	s.running.Go(func() { c.Run(s.ctx, workers) })
 	s.running.Go(func() {
-		// Delay the first Sync, which would pause the workers. NewController has only just
+		// Delay the first Sync. It would pause the workers for nothing, since NewController has only just
 		// discovered the kinds.
 		select {
 		case <-time.After(quotaDiscoveryPeriod):
@@ -74,8 +74,8 @@ type quotaInformers struct {
 }
 
 func (q quotaInformers) ForResource(resource schema.GroupVersionResource) (informers.GenericInformer, error) {
-	// Kubernetes' quota evaluators read the spec of these kinds. They merely count the objects of
-	// all other kinds, for which metadata is enough.
+	// Kubernetes' quota evaluators read the spec of these kinds. For all other kinds they merely count
+	// objects, so metadata is enough.
 	switch resource.GroupResource().String() {
 	case "pods", "services", "persistentvolumeclaims", "resourceclaims.resource.k8s.io":
 		return q.typed.ForResource(resource)

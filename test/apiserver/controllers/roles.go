@@ -16,8 +16,8 @@ func startRoleAggregation(s *Set) error {
 	synced := roles.Informer().HasSyncedChecker()
 
 	s.running.Go(func() {
-		// Run waits for the informer too, but polls only every 100 ms. That would delay the start
-		// of a cluster, which waits for these roles.
+		// Run also waits for the informer, but it polls only every 100 ms, which would slow down cluster
+		// startup because startup waits for these roles.
 		cache.WaitFor(s.ctx, "", synced)
 		c.Run(s.ctx, workers)
 	})

@@ -12,15 +12,15 @@ import (
 	"k8s.io/kubernetes/pkg/serviceaccount"
 )
 
-// startTokens starts the controller that writes tokens into Secrets of type service-account-token.
-// It also deletes such a Secret when its ServiceAccount is deleted.
+// startTokens starts the controller that populates Secrets of type service-account-token, and
+// deletes them when their ServiceAccount is deleted.
 func startTokens(s *Set) error {
 	signer, err := serviceaccount.JWTTokenGenerator(serviceaccount.LegacyIssuer, s.identity.ServiceAccountKey())
 	if err != nil {
 		return err
 	}
 
-	// Watch only the token Secrets. The shared factory would keep all Secrets in memory.
+	// Watch only token Secrets, because the shared factory would keep every Secret in memory.
 	factory := informers.NewSharedInformerFactoryWithOptions(s.client, 0, informers.WithTweakListOptions(func(o *metav1.ListOptions) {
 		o.FieldSelector = "type=" + string(core.SecretTypeServiceAccountToken)
 	}))

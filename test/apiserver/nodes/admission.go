@@ -26,8 +26,8 @@ func (k *Kubelets) admit(ctx context.Context, pod *core.Pod, cachedNode *core.No
 		return true, nil
 	}
 
-	// A rejection is final, so check again with the node from the server. The cache may lack a
-	// change that was made just before the pod was created.
+	// A rejection is final, so confirm it against the live node. The cache may be missing a change
+	// that was made just before the pod was created.
 	node, err := k.kubelet.CoreV1().Nodes().Get(ctx, cachedNode.Name, metav1.GetOptions{})
 	if err != nil {
 		return false, err
@@ -45,9 +45,9 @@ func (k *Kubelets) admit(ctx context.Context, pod *core.Pod, cachedNode *core.No
 	return false, updateStatus(ctx, k.kubelet, pod, status)
 }
 
-// rejection returns why pod could not run on node even as its only pod, or empty strings if it
-// could. The scheduler does not catch all of these cases: it never sees a pod that is created with
-// spec.nodeName, and it ignores spec.os.
+// rejection returns the reason why pod could not run even if it were alone on node, or empty
+// strings if it could. We can't leave this to the scheduler, which ignores spec.os and never sees
+// pods that are created with spec.nodeName.
 func rejection(pod *core.Pod, node *core.Node) (reason, message string) {
 	if os := pod.Spec.OS; os != nil && string(os.Name) != node.Labels[core.LabelOSStable] {
 		return "PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"

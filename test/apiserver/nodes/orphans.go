@@ -16,8 +16,8 @@ import (
 // Kubernetes' own pod garbage collector is not used, because it imports cAdvisor and much of the
 // kubelet.
 
-// orphanLimit is how long a pod may stay bound to a node that is not in the cache. The grace period
-// is needed because the node may have been created only a moment ago.
+// orphanLimit is how long a pod may stay bound to a node that is not in the cache. This grace
+// period allows for a node that has only just been created.
 const orphanLimit = time.Second
 
 // removeOrphan deletes a pod whose node does not exist. If the pod was bound less than orphanLimit
@@ -58,8 +58,8 @@ func (k *Kubelets) collect(ctx context.Context, pod *core.Pod, conditions ...cor
 	return remove(ctx, k.manager, pod)
 }
 
-// outOfService reports whether n has the out-of-service taint, with which a user declares that the
-// pods of an unreachable node are no longer running.
+// outOfService reports whether n has the out-of-service taint, which users set to declare that an
+// unreachable node's pods are no longer running.
 func outOfService(n *core.Node) bool {
 	return taints.TaintKeyExists(n.Spec.Taints, core.TaintNodeOutOfService)
 }

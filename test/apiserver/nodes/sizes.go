@@ -13,18 +13,18 @@ import (
 // nodeHistory remembers the previous version of each node, so that a node's allocatable resources
 // can follow changes to its capacity.
 //
-// The current version alone is ambiguous. If allocatable is below capacity, the user may either
-// have raised the capacity, or have lowered allocatable to reserve resources.
+// The current version alone is ambiguous: allocatable may be below capacity because the user raised
+// the capacity, or because they lowered allocatable to reserve resources.
 type nodeHistory struct {
 	mu   sync.Mutex
 	last map[string]*core.Node // by name
 }
 
-// follow deletes from n each allocatable quantity that equalled the capacity in the previous
-// version, and that nobody has changed since. Register then sets it again from the current
-// capacity.
+// follow deletes from n every allocatable quantity that matched the capacity in the previous
+// version and hasn't changed since, so that Register resets it from the current capacity.
 //
-// follow returns false if n is older than the remembered version. The caller must then discard n.
+// It returns false if n is older than the remembered version, in which case the caller must discard
+// n.
 func (h *nodeHistory) follow(n *core.Node) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -17,8 +17,8 @@ import (
 // startedByMake reports whether the command that the user typed was a make target.
 func (c *commandLine) startedByMake() bool { return strings.HasPrefix(c.startedBy, "make ") }
 
-// withDataAdvice extends a datadir.UnsuitableError with advice on choosing another data directory,
-// to suit the command that the user typed. It returns other errors unchanged.
+// withDataAdvice adds advice on choosing another data directory to a datadir.UnsuitableError,
+// tailored to the command that the user typed. It returns other errors unchanged.
 func (c *commandLine) withDataAdvice(err error) error {
 	if !errors.As(err, new(datadir.UnsuitableError)) {
 		return err
@@ -27,7 +27,7 @@ func (c *commandLine) withDataAdvice(err error) error {
 	err = fmt.Errorf("%w. The data needs a local disk with Unix permissions, not NFS or WSL's /mnt/c", err)
 	switch {
 	case c.startedByMake():
-		// The name only keeps the data of different projects apart, so an error does not matter.
+		// Ignore the error, because the name serves only to keep different projects' data apart.
 		projectDir, _ := os.Getwd()
 		return fmt.Errorf("%w. To use another directory: %s%s",
 			err, c.startedBy, dataArgument("/var/tmp/wherry-"+filepath.Base(projectDir)))

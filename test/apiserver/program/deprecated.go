@@ -15,8 +15,8 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 
-// check runs the check command, which prints whether a data directory is damaged, and changes
-// nothing in it. It returns the exit code.
+// check implements the check command, which reports damage in a data directory without modifying
+// it. It returns the exit code.
 func check(c *commandLine) int {
 	dir, err := c.storeDir()
 	if err != nil {
@@ -27,7 +27,7 @@ func check(c *commandLine) int {
 		return complain(exitError, err)
 	}
 
-	// An error from the credentials is handled last, so that the report is printed in any case.
+	// Handle a credentials error last, so that the report is printed regardless.
 	_, damage, err := readCredentials(dir)
 	if damage != "" {
 		report.Problems = append(report.Problems, damage)
@@ -51,8 +51,8 @@ func repairTo(dir, newDir string) int {
 		return complain(exitError, fmt.Errorf("repair: directory %s already contains %s: choose a new directory", newDir, identity.FileName))
 	}
 
-	// An existing directory must be private. A missing one is left to Repair, which creates it only
-	// when there is something to write.
+	// An existing directory must be private. Leave a missing one to Repair, which creates it only when
+	// there is something to write.
 	if _, err := os.Lstat(newDir); err == nil {
 		if err := private.Dir(newDir); err != nil {
 			return complain(exitError, err)
@@ -75,9 +75,9 @@ func repairTo(dir, newDir string) int {
 	return 0
 }
 
-// addCredentials writes the identity file into the directory that Repair has just filled. If that
-// fails, it removes the new store too, because a second repair would reject a directory that has
-// one.
+// addCredentials writes the identity file into the directory that Repair has just filled. On
+// failure it also removes the new store, which would otherwise make a second repair reject the
+// directory.
 func addCredentials(report file.Report, credentials []byte) error {
 	err := private.WriteFile(filepath.Join(report.Dir, identity.FileName), credentials)
 	if err != nil {

@@ -10,17 +10,17 @@ import (
 	"syscall"
 )
 
-// A groupWatch notices the first interrupt of this program's whole process group.
+// A groupWatch detects the first interrupt that is sent to this program's whole process group.
 //
-// A signal does not say whether it was sent to a process or to its group. So the watch runs an idle
-// child process, which only a signal to the group reaches.
+// A signal doesn't reveal whether it was sent to a process or to its group, so the watch runs an
+// idle child process, which receives only the signals sent to the group.
 type groupWatch struct {
 	interrupted atomic.Bool
 }
 
-// start watches until stop is called. On a system without cat, the watch notices nothing.
+// start begins watching until stop is called. On a system without cat, nothing is detected.
 func (w *groupWatch) start() (stop func()) {
-	// cat waits for the end of its input, so it does not outlive this program.
+	// cat exits when its input is closed, so it can't outlive this program.
 	idle := exec.Command("cat")
 	if _, err := idle.StdinPipe(); err != nil {
 		return func() {}
@@ -39,6 +39,6 @@ func (w *groupWatch) start() (stop func()) {
 	}
 }
 
-// takeInterrupt reports whether the group has been interrupted. It does so only once, because a
-// later interrupt may be for this program alone.
+// takeInterrupt reports whether the group has been interrupted. It returns true only once, because
+// a later interrupt may be aimed at this program alone.
 func (w *groupWatch) takeInterrupt() bool { return w.interrupted.Swap(false) }

@@ -22,9 +22,9 @@ import (
 // dataDirPeriod is how often the server checks whether its data directory was deleted or replaced.
 const dataDirPeriod = time.Second
 
-// guardWrites adds an HTTP filter that rejects all writes once another directory has replaced the
-// data directory at its path. The store would keep writing to the old directory, so the next start
-// would not see those writes.
+// guardWrites adds an HTTP filter that rejects all writes once the data directory has been replaced
+// by another at the same path. Otherwise the store would keep writing to the old directory, and the
+// next start would not see those writes.
 func (p *parts) guardWrites(c *genericapiserver.Config) {
 	buildChain := c.BuildHandlerChainFunc
 	c.BuildHandlerChainFunc = func(next http.Handler, c *genericapiserver.Config) http.Handler {
@@ -40,8 +40,8 @@ func (p *parts) guardWrites(c *genericapiserver.Config) {
 	}
 }
 
-// lostDataDir returns an error if the data directory or its files were deleted. The store then
-// rejects all writes.
+// lostDataDir returns an error if the data directory or its files were deleted, which makes the
+// store reject all writes.
 func (s *Server) lostDataDir() error {
 	if lostErr, ok := errors.AsType[*datadir.LostError](s.parts.store.Failure()); ok {
 		return lostErr
@@ -55,8 +55,8 @@ func (s *Server) watchDataDir() {
 	tick := time.NewTicker(dataDirPeriod)
 	defer tick.Stop()
 
-	// Fail only one period after noticing the loss. A test may remove its temporary directory just
-	// before it stops the server, and failing at once would make that test flaky.
+	// Wait one more period after noticing the loss. A test may remove its temporary directory just
+	// before it stops the server, and failing immediately would make that test flaky.
 	var lostErr error
 	for {
 		select {
@@ -73,9 +73,9 @@ func (s *Server) watchDataDir() {
 	}
 }
 
-// checkDataPath returns an error unless the DataDir option still refers to the directory that the
-// store has locked. The store itself uses a directory handle, and tolerates a move. But the
-// identity, .gitignore and the kubeconfig are written by path while the server starts.
+// checkDataPath verifies that the DataDir option still refers to the directory that the store has
+// locked. The store itself tolerates a move because it uses a directory handle, but the identity,
+// .gitignore and kubeconfig are written by path during startup.
 func (s *Server) checkDataPath() error {
 	if s.dataDir == nil {
 		return nil // the storage is in memory

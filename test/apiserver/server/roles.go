@@ -20,13 +20,13 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
 )
 
-// rolesLimit is how long the server waits for aggregated ClusterRoles when it starts. It must leave
-// room within envtest's start timeout of 20 seconds.
+// rolesLimit is how long the server waits for aggregated ClusterRoles at startup. It must fit
+// comfortably within envtest's 20-second start timeout.
 const rolesLimit = 10 * time.Second
 
-// aggregateRoles runs the role aggregation controller on its own until the aggregated ClusterRoles
-// are complete. That would take several times as long if it had to compete with the initial lists
-// of all the other controllers.
+// aggregateRoles runs the role aggregation controller by itself until the aggregated ClusterRoles
+// are complete. Aggregation would take several times as long if it had to compete with the initial
+// lists of all the other controllers.
 func (s *Server) aggregateRoles(ctx context.Context) error {
 	if !slices.Contains(s.parts.options.controllerNames(), controllers.RoleAggregation) {
 		return nil
@@ -42,9 +42,9 @@ func (s *Server) aggregateRoles(ctx context.Context) error {
 
 // awaitRoles waits until aggregated ClusterRoles, such as "edit", have all their rules.
 //
-// If they are still incomplete after rolesLimit, it adds a note for the user and lets the start
-// continue. A stored webhook or admission policy may be rejecting the controller's writes, and the
-// user needs a running server to remove it.
+// If they are still incomplete after rolesLimit, it adds a note for the user and lets startup
+// continue, because a stored webhook or admission policy may be rejecting the controller's writes,
+// and removing it takes a running server.
 func (s *Server) awaitRoles(ctx context.Context) error {
 	pollCtx, cancel := context.WithTimeout(ctx, rolesLimit)
 	defer cancel()
@@ -59,7 +59,7 @@ func (s *Server) awaitRoles(ctx context.Context) error {
 		return aggregationErr
 	})
 
-	// The start does fail if it was cancelled, or if the roles could never be read.
+	// Startup does fail if it was cancelled or the roles could never be read.
 	if err == nil || ctx.Err() != nil || aggregationErr == nil {
 		return err
 	}

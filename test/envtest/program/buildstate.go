@@ -14,13 +14,13 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/progress"
 )
 
-// The times between two reports of a build. In a terminal, each report overwrites the last one.
+// The intervals between build progress reports. In a terminal, each report overwrites the last.
 const (
 	terminalPeriod = time.Second
 	pipePeriod     = 30 * time.Second
 )
 
-// A buildState says how far a build is. It is safe for concurrent use.
+// A buildState tracks the progress of a build. It is safe for concurrent use.
 type buildState struct {
 	total atomic.Int64 // the packages to compile, or 0 until they are counted
 	begun atomic.Int64 // the packages that the compiler has begun
@@ -38,7 +38,7 @@ func (s *buildState) String() string {
 	}
 }
 
-// reportTo regularly writes the state and the time so far to out, until stop is called.
+// reportTo periodically writes the progress and elapsed time to out, until stop is called.
 func (s *buildState) reportTo(out io.Writer) (stop func()) {
 	if file, ok := out.(*os.File); ok {
 		out = progress.New(file)

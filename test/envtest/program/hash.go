@@ -23,7 +23,7 @@ type fileFilter func(name string) bool
 // unknown types count as inputs, because they may be embedded, and a needless build is better than
 // a wrong binary.
 func isBuildInput(name string) bool {
-	// go.sum only verifies what go.mod selects. The go command adds LICENSE to a downloaded module.
+	// go.sum only verifies what go.mod selects, and the go command adds LICENSE to downloaded modules.
 	if slices.Contains([]string{"go.sum", "LICENSE", "bin"}, name) {
 		return false
 	}
@@ -35,8 +35,8 @@ func isBuildInput(name string) bool {
 	return isNotTest(name) && !slices.Contains([]string{".md", ".test", ".prof"}, path.Ext(base))
 }
 
-// isNotTest selects everything but test files. Releases up to 0.9.0 hashed this set of files to
-// name a directory of prebuilt binaries.
+// isNotTest selects everything but test files. Releases up to 0.9.0 named directories of prebuilt
+// binaries after the hash of these files.
 func isNotTest(name string) bool { return !strings.HasSuffix(name, "_test.go") }
 
 // sourceID returns a hash of the names and contents of the files in dir that filter selects. The

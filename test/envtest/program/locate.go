@@ -30,15 +30,15 @@ func here(ctx context.Context) (source, error) {
 }
 
 // locate finds the API server source, given the path that the compiler recorded for a file of this
-// package. If the file comes from a clone of Wherry, the source is in that clone. Otherwise it is a
-// module version to download.
+// package. If the file comes from a clone of Wherry, the source is in that clone. Otherwise it has
+// to be downloaded as a module.
 func locate(ctx context.Context, file string) source {
 	if s := inClone(filepath.Join(file, "..", "..", "..")); s.folder != "" {
 		return s
 	}
 
-	// The file may still come from a clone, through a replace directive, although vendoring or
-	// -trimpath hides that. In those cases, ask the go command.
+	// The file may still come from a clone through a replace directive, which vendoring and -trimpath
+	// both hide. In those cases, ask the go command.
 	var s source
 	if project, _, vendored := strings.Cut(file, "/vendor/"+self+"/"); vendored {
 		s = inClone(moduleDir(ctx, project))
@@ -62,8 +62,8 @@ func inClone(dir string) source {
 	return source{folder: serverDir, bin: filepath.Join(dir, "..", "bin")}
 }
 
-// moduleDir returns the directory from which a project takes this package's module, or "" if the go
-// command cannot tell that without the network.
+// moduleDir returns the directory that provides this package's module to project, or "" if the go
+// command cannot determine it offline.
 func moduleDir(ctx context.Context, project string) string {
 	ctx, cancel := context.WithTimeout(ctx, listLimit)
 	defer cancel()

@@ -14,10 +14,10 @@ import (
 	"strings"
 )
 
-// downloadProgram downloads the API server binary that was built from s into the file target, and
-// reports whether it succeeded. An unavailable binary is not an error, because the caller can build
-// it: downloadProgram writes the reason to progress and returns false. A wrong checksum is an
-// error.
+// downloadProgram downloads the API server binary that was built from s to the file target, and
+// reports whether it succeeded. If the binary is unavailable, it writes the reason to progress and
+// returns false with no error, because the caller can build the binary instead. A checksum
+// mismatch, however, is an error.
 func (s source) downloadProgram(ctx context.Context, target string, progress io.Writer) (bool, error) {
 	location := cmp.Or(os.Getenv(EnvPrebuilt), s.release.Address)
 	if location == "" || location == "off" {
@@ -47,7 +47,7 @@ func (s source) downloadProgram(ctx context.Context, target string, progress io.
 }
 
 // installFromRelease downloads the binary from the release's own address. It trusts only the
-// checksums embedded in this package, and none that the address serves.
+// checksums embedded in this package, not those served from that address.
 func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	want := checksum{value: s.release.Checksums[thisBinary], listedIn: "Wherry's release.json"}
 	if want.value == "" {
@@ -61,7 +61,8 @@ func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target
 }
 
 // installFromMirror downloads the binary from a location that the user has chosen. It trusts the
-// checksums there, because a team's own build of a release is not identical to the published one.
+// mirror's checksums, because a team's own build of a release is not identical to the published
+// one.
 func (s source) installFromMirror(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	names, err := s.directoryNames()
 	if err != nil {
@@ -77,8 +78,8 @@ func (s source) installFromMirror(ctx context.Context, remote *prebuilt, target 
 		missingErr = errors.Join(missingErr, err)
 	}
 
-	// The binaries of the last release also do if the server's source has not changed since. Try
-	// them last, because comparing the source may need the network.
+	// The last release's binaries are also suitable if the server's source hasn't changed since. Try
+	// them last, because comparing the source may require the network.
 	if s.release.Tag == "" || slices.Contains(names, s.release.Tag) {
 		return missingErr
 	}
@@ -106,9 +107,8 @@ func (s source) directoryNames() ([]string, error) {
 	return names, nil
 }
 
-// isMissing reports whether err means that the server works, but does not have the binary. Any
-// permanent HTTP error counts, because object stores respond with 403 to a request for a missing
-// file.
+// isMissing reports whether err means that the server is working but doesn't have the binary. Any
+// permanent HTTP error counts, because object stores return 403 for missing files.
 func isMissing(err error) bool {
 	_, hasStatus := errors.AsType[statusError](err)
 	isPermanentStatus := hasStatus && !isTransient(err)

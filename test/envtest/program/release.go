@@ -21,7 +21,7 @@ var releaseJSON []byte
 // A release describes the most recently published API server binaries. It is the zero value if none
 // have been published.
 type release struct {
-	// Address is a URL. The binaries are at Address/Tag.
+	// Address is the base URL. The binaries are at Address/Tag.
 	Address string `json:"address"`
 	Tag     string `json:"tag"`
 	// Source is the sourceID of the source that the binaries were built from.
@@ -51,12 +51,12 @@ func (s source) checkReleased(ctx context.Context) error {
 			return nil
 		}
 
-		// Most commits do not change the server, so another version may have the same source.
-		// Download it to compare, as a build would have to anyway.
+		// Most commits don't change the server, so another version may have the same source. Download it
+		// to compare, which a build would have to do anyway.
 		var err error
 		dir, err = s.download(ctx, os.TempDir()) // the go command ignores a go.mod there
 		if err != nil {
-			// Leave out the cause. The build that follows repeats the download, and reports it.
+			// Omit the cause, because the build that follows will repeat the download and report it.
 			return fmt.Errorf("its source is not available to compare with release %s", s.release.Tag)
 		}
 	}

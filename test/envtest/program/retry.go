@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// longestPause is the pause before the last attempt. The pauses start at one second and double.
+// longestPause is the delay before the last attempt. Delays start at one second and double.
 const longestPause = 8 * time.Second
 
 // statusError is an HTTP status other than OK.
@@ -42,9 +42,9 @@ func (p *prebuilt) read(ctx context.Context, name string, progress io.Writer) ([
 	}
 }
 
-// isTransient reports whether err is worth a retry: the server was reached, but had a temporary
-// failure or broke the connection. A failure to connect does not count, so that an offline machine
-// starts to build without delay.
+// isTransient reports whether err is worth retrying, meaning that the server was reached but failed
+// temporarily or dropped the connection. A failure to connect doesn't count, so that an offline
+// machine starts building right away.
 func isTransient(err error) bool {
 	if status, ok := errors.AsType[statusError](err); ok {
 		return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
@@ -53,8 +53,8 @@ func isTransient(err error) bool {
 		return op.Op == "read" || op.Op == "write"
 	}
 
-	// The errors of a broken HTTP/2 stream have no exported type. So list the permanent errors, and
-	// treat all others as transient.
+	// Errors from a broken HTTP/2 stream have no exported type, so list the permanent errors and treat
+	// all others as transient.
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return !untrusted && !errors.Is(err, errStalled) && !errors.Is(err, errNoConnection)
 }

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// connectLimit is the timeout for connecting, including the proxy's tunnel and the TLS
-	// handshake. It is short, so that an offline machine soon starts to build the binary instead.
+	// connectLimit is the timeout for connecting, including any proxy tunnel and the TLS handshake. It
+	// is short so that an offline machine quickly falls back on building the binary.
 	connectLimit = 10 * time.Second
-	// stallLimit is how long a connection may be silent. A proxy that scans for viruses sends
-	// nothing until it has the whole file.
+	// stallLimit is how long a connection may be silent. It is generous because a virus-scanning proxy
+	// sends nothing until it has the whole file.
 	stallLimit = time.Minute
 	// tellSilenceAfter is how long a connection may be silent before the user is told about it.
 	tellSilenceAfter = 10 * time.Second
@@ -33,8 +33,8 @@ type activity struct {
 	bytes     int  // received since the previous activity
 }
 
-// watchSilence writes the progress of a download to progress until ctx is done. It returns an error
-// if connecting exceeds connectLimit, or if the connection is silent for stallLimit.
+// watchSilence reports on a download to progress until ctx is done. It returns an error if
+// connecting takes longer than connectLimit or the connection is silent for stallLimit.
 func watchSilence(ctx context.Context, activities <-chan activity, progress io.Writer) error {
 	var received int64
 	reportedAt := time.Now()
@@ -71,8 +71,8 @@ func watchSilence(ctx context.Context, activities <-chan activity, progress io.W
 	}
 }
 
-// traceConnections returns a context whose HTTP requests call report when they start to connect,
-// and again when they are connected. That can happen more than once, because a redirect needs a new
+// traceConnections returns a context whose HTTP requests call report when they start connecting and
+// again once connected. A redirect can make this happen more than once, because it needs a new
 // connection, possibly to an unreachable host.
 func traceConnections(ctx context.Context, report func(activity)) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{

@@ -30,8 +30,8 @@ func (e *NoRoomError) Error() string {
 // NoRoom reports whether err was caused by a full disk, a disk quota or a file size limit.
 func NoRoom(err error) bool { return NoSpace(err) || errors.Is(err, syscall.EFBIG) }
 
-// ExplainNoRoom wraps err, from a write in dir, in a *NoRoomError if NoRoom is true for it. It
-// returns err unchanged if it has another cause or is already wrapped.
+// ExplainNoRoom wraps err, the error from a write in dir, in a *NoRoomError if NoRoom recognizes
+// it. An error that has another cause or is already wrapped is returned unchanged.
 func ExplainNoRoom(dir string, err error) error {
 	if _, explained := errors.AsType[*NoRoomError](err); explained || !NoRoom(err) {
 		return err

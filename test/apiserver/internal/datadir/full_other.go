@@ -10,5 +10,5 @@ import (
 	"syscall"
 )
 
-// NoSpace reports whether err says that the disk is full, or the user's quota is used up.
+// NoSpace reports whether err indicates a full disk or an exhausted disk quota.
 func NoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

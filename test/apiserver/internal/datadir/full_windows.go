@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// NoSpace reports whether err says that the disk is full.
+// NoSpace reports whether err indicates a full disk.
 func NoSpace(err error) bool {
 	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL)
 }

@@ -16,8 +16,8 @@ import (
 // contains this line is left unchanged.
 const ignoreHeading = "# The credentials and the data of Wherry's API server."
 
-// ignoreRules lists the server's files one by one, because the directory may also hold the user's
-// files. The names that end in .NUMBER or .tmp are temporary files, used during a write.
+// ignoreRules lists the server's files individually, because the directory may also hold the user's
+// files. Names ending in .NUMBER or .tmp are temporary files used during writes.
 var ignoreRules = strings.ReplaceAll(ignoreHeading+`
 /LOCK
 /identity.pem
@@ -30,9 +30,9 @@ var ignoreRules = strings.ReplaceAll(ignoreHeading+`
 /snap-NUMBER.tmp
 `, "NUMBER", strings.Repeat("[0-9a-f]", 16))
 
-// HideFromGit adds the server's files to the .gitignore in dir. It returns a note for the user if
-// it has extended an existing .gitignore. A failure also yields only a note, because it is no
-// reason to stop the server.
+// HideFromGit adds the server's files to the .gitignore in dir, and returns a note for the user if
+// it modified an existing .gitignore. A failure is also reported as a note, because it is no reason
+// to stop the server.
 func HideFromGit(dir string) (notes []string) {
 	name := filepath.Join(dir, ".gitignore")
 	extended, err := addRules(name)

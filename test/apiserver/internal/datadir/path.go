@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 )
 
-// A Path detects that the data directory has been replaced by another one at the same path, for
-// example with mv. The running server would keep writing to the old directory, but the next start
-// would use the new one. A nil *Path detects nothing.
+// A Path detects when the data directory is replaced by another at the same path, for example with
+// mv. This matters because the running server would keep writing to the old directory, while the
+// next start would use the new one. A nil *Path detects nothing.
 type Path struct {
 	absolute string
 	dir      os.FileInfo // the directory that the path originally referred to
@@ -21,8 +21,8 @@ type Path struct {
 // PathOf records that path currently refers to dir. It makes the path absolute, because the program
 // may later change its working directory.
 func PathOf(path string, dir os.FileInfo) *Path {
-	// Avoid filepath.Abs. It removes ".." without regard to symbolic links, so its result may refer
-	// to a different directory.
+	// Avoid filepath.Abs, which removes ".." without regard to symbolic links and so may yield a
+	// different directory.
 	p := &Path{absolute: path, dir: dir}
 	if workDir, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
 		p.absolute = workDir + string(filepath.Separator) + path
@@ -30,9 +30,8 @@ func PathOf(path string, dir os.FileInfo) *Path {
 	return p
 }
 
-// Check returns a *LostError if the path refers to a different directory now, or did so in an
-// earlier call. It is not an error if there is no directory at the path, because the original may
-// only have been renamed.
+// Check returns a *LostError if the path refers to a different directory, or did during an earlier
+// call. A missing directory is not an error, because the original may merely have been renamed.
 func (p *Path) Check() error {
 	if p == nil {
 		return nil

@@ -22,11 +22,11 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
-// noContainers begins each error about a rejected connection. Its most common cause is a webhook of
-// an operator that was installed with Helm or kubectl, and whose pod looks ready.
+// noContainers is the prefix of every error about a rejected connection. The usual cause is the
+// webhook of an operator that was installed with Helm or kubectl, whose pod looks ready.
 const noContainers = "no container runs in the simulated cluster, so start your operator with make run. In detail, "
 
-// advice ends each error about a rejected connection.
+// advice is the suffix of every error about a rejected connection.
 const advice = "map a webhook's Service to a local port with --service namespace/name=port, or give the webhook a " +
 	"clientConfig.url, as envtest's WebhookInstallOptions do; give an aggregated API a Service of " +
 	"type ExternalName that points to localhost; use a real cluster for logs, exec, port-forward and proxies"
@@ -35,9 +35,8 @@ const advice = "map a webhook's Service to a local port with --service namespace
 // server.
 var Dial utilnet.DialFunc = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
 
-// Guard returns the dialer for connections into the cluster. The dialer connects only to this
-// machine and to the hosts of ExternalName Services. It rejects any other address without a DNS
-// lookup.
+// Guard returns the dialer for connections into the cluster. It connects only to this machine and
+// to the hosts of ExternalName Services, and rejects any other address without a DNS lookup.
 func Guard(services listers.ServiceLister) utilnet.DialFunc {
 	dial, proxies := Dial, proxyAddresses()
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -93,7 +92,7 @@ func local(ip net.IP) bool {
 	})
 }
 
-// IsProxied reports whether the environment sends HTTPS requests for a host to a proxy.
+// IsProxied reports whether the environment routes HTTPS requests for host through a proxy.
 func IsProxied(host string) bool {
 	proxy, err := httpproxy.FromEnvironment().ProxyFunc()(&url.URL{Scheme: "https", Host: host})
 	return err == nil && proxy != nil
@@ -101,7 +100,7 @@ func IsProxied(host string) bool {
 
 // proxyAddresses returns the addresses that net/http dials for HTTP_PROXY and HTTPS_PROXY.
 func proxyAddresses() []string {
-	// Without NO_PROXY, any host that is not a loopback address yields the proxy for its scheme.
+	// With NO_PROXY cleared, looking up any non-loopback host yields the proxy for its scheme.
 	config := httpproxy.FromEnvironment()
 	config.NoProxy = ""
 

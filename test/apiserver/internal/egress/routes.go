@@ -16,7 +16,7 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
-// Routes maps ports of Services to ports on 127.0.0.1.
+// Routes maps Service ports to ports on 127.0.0.1.
 type Routes map[servicePort]int
 
 type servicePort struct {
@@ -57,9 +57,9 @@ func parsePort(text string) int {
 	return int(port)
 }
 
-// Dialer returns a dialer that redirects connections to 127.0.0.1 if they are for the ClusterIP of
-// a Service with a route. It passes all other addresses to next. Like kube-proxy, it works below
-// TLS, so certificates are still verified against the name of the Service.
+// Dialer returns a dialer that redirects connections for a routed Service's ClusterIP to 127.0.0.1,
+// and passes all others to next. Like kube-proxy, it works below TLS, so certificates are still
+// verified against the Service's name.
 func (r Routes) Dialer(services listers.ServiceLister, next utilnet.DialFunc) utilnet.DialFunc {
 	dial := Dial
 	return func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package shell writes commands that a user can paste into sh, bash or zsh.
+// Package shell formats commands that a user can paste into sh, bash or zsh.
 package shell
 
 import (
@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// plainWord matches words that need no quotes. zsh expands a word that begins with =.
+// plainWord matches words that need no quoting. A leading = is excluded because zsh expands it.
 var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`)
 
-// Quote joins words with spaces, and quotes those that a shell would change.
+// Quote joins words with spaces, quoting any that a shell would otherwise interpret.
 func Quote(words ...string) string {
 	words = slices.Clone(words)
 	for i, w := range words {

@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// ErrReadOnly is wrapped by the errors of all writes to a store with Options.ReadOnly.
+// ErrReadOnly is wrapped by the error from any write to a store opened with Options.ReadOnly.
 //
 // Deprecated: Options.ReadOnly is deprecated too.
 var ErrReadOnly = errors.New("the store is read-only")
@@ -61,9 +61,9 @@ func (s *Store) verifyIfAsked() error {
 	return s.verify()
 }
 
-// readFolder loads the store like openFolder, but writes nothing, for Options.ReadOnly. Corruption
-// is not an error here: the store then holds the state before the damage, and Failure describes the
-// damage.
+// readFolder is the Options.ReadOnly counterpart of openFolder: it loads the store without writing
+// anything. Corruption is not an error here. Instead, the store holds the state from before the
+// damage, and Failure describes the damage.
 func (s *Store) readFolder() (err error) {
 	r := recovery{store: s, fs: s.opts.FS, dir: s.opts.Dir}
 	if s.lock, err = lockUnchanged(r.fs, r.dir); err != nil {
@@ -100,13 +100,13 @@ func lockUnchanged(fs FS, dir string) (io.Closer, error) {
 
 	if lockFile(f) != nil {
 		_ = f.Close()
-		// Try the ordinary way, whose error names the process that holds the lock.
+		// Retry with a regular lock, whose error names the process that holds it.
 		return fs.Lock(dir)
 	}
 	return f, nil
 }
 
-// Report describes what Check has found in a data directory, or what Repair has written.
+// Report describes what Check found in a data directory, or what Repair wrote.
 //
 // Deprecated: Use the error of [Open], and [Store.Notes].
 type Report struct {
@@ -120,15 +120,15 @@ type Report struct {
 	Notes           []string // damage that needs no action
 	Problems        []string // descriptions of what is corrupt
 
-	// DroppedWrites is the number of complete writes after the damage, which Repair has left out.
-	// It is a lower bound, even if it is 0, because writes in a damaged or missing part cannot be
-	// counted. Notes says whether there is such a part.
+	// DroppedWrites is the number of complete writes after the damage that Repair discarded. It is
+	// only a lower bound, even when 0, because writes in a damaged or missing part cannot be counted.
+	// Notes mentions any such part.
 	DroppedWrites int
 }
 
-// Check reads all files of the store in dir, without changing them, and lists any damage in the
+// Check reads all of the store's files in dir without modifying them, and lists any damage in the
 // report. It returns an error if the directory cannot be read at all, for example because it is in
-// use, or because a needed snapshot cannot be opened.
+// use or a required snapshot cannot be opened.
 //
 // Deprecated: [Open] checks all files that the store needs.
 func Check(dir string) (Report, error) {
@@ -147,8 +147,8 @@ func Check(dir string) (Report, error) {
 	}
 	r.Keys, r.Bytes = s.Size()
 
-	// addResult records the result of checking data from revision rev. A repair raises the revision
-	// by repairGap, so a file that is so far behind predates a repair.
+	// addResult records the result of checking data from revision rev. Because a repair raises the
+	// revision by repairGap, a file that lags by that much must predate a repair.
 	addResult := func(rev int64, err error) {
 		switch {
 		case err == nil:
@@ -215,12 +215,12 @@ func checkSegment(name string) (int64, error) {
 	return head.rev, &CorruptError{File: name, Offset: r.offset, Reason: err.Error()}
 }
 
-// Repair recovers the state that the store in dir had before its damage, and writes it as a new
-// store to the directory out. out must be outside dir, and must not contain a store. Nothing in dir
-// is changed.
+// Repair recovers the state of the store in dir from before the damage, and writes it to the
+// directory out as a new store. out must be outside dir and must not already contain a store. dir
+// is not modified.
 //
-// If writes are lost, the new store's revision is higher than all of theirs. Watches have to start
-// again. After an error, Repair removes what it has written, so that it can be repeated.
+// If writes are lost, the new store's revision is higher than any of theirs. Watches must be
+// restarted. On error, Repair removes what it wrote, so that it can be retried.
 //
 // Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
@@ -269,8 +269,8 @@ func (s *Store) lostWrites(files files) (lastRev int64, count int, err error) {
 			return 0, 0, err
 		}
 
-		// The checksums of the frames depend on the store's ID. If no header could be loaded, take
-		// the ID from its place in this file's header, where it may be intact.
+		// Frame checksums depend on the store's ID. If no header could be loaded, read the ID directly
+		// from this file's header, where it may still be intact.
 		id := s.log.id
 		if id == (storeID{}) && len(data) >= fileHeaderSize {
 			id = storeID(data[16:32])
@@ -285,8 +285,8 @@ func (s *Store) lostWrites(files files) (lastRev int64, count int, err error) {
 	return lastRev, count, nil
 }
 
-// copyTo calls createCopy, after checking that dir is outside the store's own directory. After an
-// error, it removes the empty directories that were created for the copy.
+// copyTo checks that dir is outside the store's own directory and calls createCopy. On error, it
+// removes the empty directories that were created for the copy.
 func (s *Store) copyTo(dir string, rev int64) (Report, error) {
 	// Walk up from dir to the first directory that exists.
 	var missingDirs []string
@@ -332,8 +332,8 @@ func within(path, dir string) bool {
 	}
 }
 
-// createCopy writes a copy of s to dir, which must not contain a store, and checks the copy. After
-// an error, it removes the files that it has written.
+// createCopy writes a copy of s to dir, which must not contain a store, and verifies the copy. On
+// error, it removes the files that it wrote.
 func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 	fs := OS()
 	if err := fs.MkdirAll(dir); err != nil {
@@ -382,8 +382,9 @@ func (s *Store) writeCopy(l *log, rev int64) error {
 	return errors.Join(l.close(true, rev, s.now().UnixNano()), syncParents(l.fs, l.dir))
 }
 
-// removeIfOf removes the named file if its header shows that it belongs to the store id. A repair
-// does not lock its target directory, so another process may have written a file of that name.
+// removeIfOf removes the named file if its header shows that it belongs to the store id. The check
+// is needed because a repair doesn't lock its target directory, so another process may have written
+// a file of the same name.
 func removeIfOf(id storeID, name, magic string) {
 	f, err := OS().Open(name, false)
 	if err != nil {

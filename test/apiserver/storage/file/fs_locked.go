@@ -14,13 +14,12 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// lockedDir is the FS of a store that has locked a directory on disk. It accesses files through a
-// handle of that directory, and uses only the last element of their paths, because the directory's
-// path may later refer to the directory of another store. As a result, a store keeps working when
-// its directory is renamed.
+// lockedDir is the FS of a store that has locked a directory on disk. Because the directory's path
+// may later refer to another store's directory, it accesses files through a directory handle and
+// uses only their base names. As a result, a store keeps working when its directory is renamed.
 //
-// The handle alone is not enough: if the lock file is deleted, another store can lock the same
-// directory. So lockedDir checks the lock file before it opens or changes anything.
+// The handle alone is not enough, because another store can lock the same directory if the lock
+// file is deleted. lockedDir therefore checks the lock file before opening or changing anything.
 type lockedDir struct {
 	osFS
 	root *os.Root
@@ -45,9 +44,9 @@ func (d *lockedDir) Close() error { return errors.Join(d.lock.Close(), d.root.Cl
 // checkLock returns a *datadir.LostError if the lock no longer keeps other stores out.
 func (d *lockedDir) checkLock() error { return d.checkFile(lockName, d.lock) }
 
-// checkFile returns a *datadir.LostError if name no longer refers to the open file, because it was
-// deleted or replaced. It ignores other errors: they do not prove a loss, and are left for the next
-// operation to report.
+// checkFile returns a *datadir.LostError if name was deleted or replaced, and so no longer refers
+// to the open file. Other errors don't prove a loss, so it leaves them for the next operation to
+// report.
 func (d *lockedDir) checkFile(name string, file *os.File) error {
 	name = filepath.Base(name)
 	fileInfo, err := file.Stat()
