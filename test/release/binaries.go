@@ -13,10 +13,11 @@ import (
 	"strings"
 )
 
-// recordFile tells envtest which binaries of the API server it may download.
+// recordFile tells envtest which API server binaries it may download.
 const recordFile = "test/envtest/program/release.json"
 
-// record is the content of recordFile. The type release beside that file explains the fields.
+// record is the content of recordFile. Its fields are documented on the release type in the package
+// that holds that file.
 type record struct {
 	Address   string            `json:"address"`
 	Tag       string            `json:"tag"`
@@ -24,10 +25,10 @@ type record struct {
 	Checksums map[string]string `json:"checksums"`
 }
 
-// uploadDir is the directory with the files to publish.
+// uploadDir returns the directory that holds the files to publish.
 func (r release) uploadDir() string { return filepath.Join(r.repo, "bin", "prebuilt", r.version) }
 
-// buildBinaries builds the API server of a clone into uploadDir, and commits the record there.
+// buildBinaries builds the clone's API server into uploadDir, and commits the record to the clone.
 func (r release) buildBinaries(ctx context.Context, clone string) error {
 	args := []string{"run", "./envtest/build", "-prebuilt", filepath.Join(clone, "bin")}
 	cmd := exec.CommandContext(ctx, "go", append(args, r.platforms...)...)
@@ -39,7 +40,7 @@ func (r release) buildBinaries(ctx context.Context, clone string) error {
 	}
 	buildDir := strings.TrimSpace(string(out))
 
-	// An earlier attempt may have left binaries of other platforms.
+	// An earlier attempt may have left binaries for other platforms behind.
 	if err := os.RemoveAll(r.uploadDir()); err != nil {
 		return err
 	}
@@ -55,8 +56,8 @@ func (r release) buildBinaries(ctx context.Context, clone string) error {
 	return err
 }
 
-// writeRecord describes the binaries in buildDir. That directory is named after the hash of the
-// server's source.
+// writeRecord writes a record of the binaries in buildDir to file. buildDir is named after the hash
+// of the server's source.
 func (r release) writeRecord(file, buildDir string) error {
 	checksumList, err := os.ReadFile(filepath.Join(buildDir, "checksums.txt"))
 	if err != nil {

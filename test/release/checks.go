@@ -17,7 +17,8 @@ import (
 // changelogHeading captures the version in a heading such as "## 0.10.0".
 var changelogHeading = regexp.MustCompile(`(?m)^## v?(\S+)`)
 
-// checkChangelog accepts the version of a changelog's top heading, and its pre-releases.
+// checkChangelog verifies that version is the one in the changelog's top heading, or a pre-release
+// of it.
 func checkChangelog(changelog, version string) error {
 	heading := changelogHeading.FindStringSubmatch(changelog)
 	if heading == nil || checkVersion("v"+heading[1]) != nil {
@@ -32,7 +33,7 @@ func checkChangelog(changelog, version string) error {
 	return nil
 }
 
-// checkAddress accepts a URL that can be committed, and to which a path can be appended.
+// checkAddress verifies that address is a URL that is safe to commit and to append a path to.
 func checkAddress(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || !plainURL.MatchString(address) {
@@ -44,8 +45,9 @@ func checkAddress(address string) error {
 // plainURL matches an HTTP or HTTPS URL without credentials, query or fragment.
 var plainURL = regexp.MustCompile(`^https?://[^@?#\s]+$`)
 
-// addressWarning returns a warning if the release would record GitHub's address of the binaries for
-// another host. It is no error, because GitHub Enterprise and Gitea have the same layout.
+// addressWarning returns a warning if the release would record a GitHub-style download address for
+// a host other than GitHub. This isn't an error, because GitHub Enterprise and Gitea use the same
+// layout.
 func (r release) addressWarning(modulePath string) string {
 	if r.url != "" || len(r.platforms) == 0 || strings.HasPrefix(modulePath, "github.com/") {
 		return ""
@@ -55,7 +57,7 @@ func (r release) addressWarning(modulePath string) string {
 		"Unless your host serves them there, do not push it, but release with RELEASE_URL.\n", modulePath, r.version)
 }
 
-// originWarning returns a warning unless a push to origin goes to where the module path points.
+// originWarning returns a warning unless origin's push URL matches the module path.
 func originWarning(ctx context.Context, repo, modulePath string) string {
 	const consequence = "go install will not find this release, unless that path leads to where you push it."
 

@@ -15,8 +15,8 @@ import (
 	"strings"
 )
 
-// nothingRan returns the error for a run in which the make variables PKG and RUN have selected no
-// test. If possible, it suggests the command that the user probably meant.
+// nothingRan returns the error for a run in which the PKG and RUN make variables selected no tests.
+// Where possible, it suggests the command that the user probably meant.
 func nothingRan(root string, steps []step, pattern string) error {
 	var folders []string
 	for _, s := range steps {
@@ -37,7 +37,7 @@ func nothingRan(root string, steps []step, pattern string) error {
 	return fmt.Errorf("FAIL: no test matches RUN='%s'.%s%s", pattern, suggestion(elsewhere, pattern), seeContributing)
 }
 
-// suggestion returns a sentence with the command that tests the folders, or "" if there are none.
+// suggestion returns a sentence that suggests a command to test folders, or "" if there are none.
 func suggestion(folders []string, pattern string) string {
 	if len(folders) == 0 {
 		return ""
@@ -80,7 +80,7 @@ func hasTests(root, folder string) bool {
 // testFunction captures the name of a function that go test -run can select.
 var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Example|Fuzz)\w*)\(`)
 
-// packagesWithTest returns the packages that have a test which the pattern of go test -run selects.
+// packagesWithTest returns the packages containing a test that matches a go test -run pattern.
 func packagesWithTest(root, pattern string) (folders []string) {
 	topLevel, _, _ := strings.Cut(pattern, "/")
 	selected, err := regexp.Compile(topLevel)
@@ -89,7 +89,7 @@ func packagesWithTest(root, pattern string) (folders []string) {
 	}
 	isSelected := func(match [][]byte) bool { return selected.Match(match[1]) }
 
-	// The result is only a hint, so what cannot be read is left out.
+	// The result is only a hint, so skip anything unreadable.
 	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

@@ -5,8 +5,8 @@ package main
 
 import "strings"
 
-// gate lists the tests that the presubmit script .ci/run adds to make test. Each of these packages
-// is also in table.
+// gate lists the tests that the presubmit script .ci/run runs on top of make test. All of these
+// packages also appear in table.
 //
 // Measure before you add a group: with empty caches, all of .ci/run may use at most six times the
 // CPU time of building the API server. test/README.md has the measured times.
@@ -25,7 +25,7 @@ var gate = []group{
 		packages: everything,
 	},
 
-	// These test shipped code that deletes or rewrites users' data or files.
+	// These cover shipped code that deletes or rewrites users' data or files.
 	{
 		name:     "The command's changes to users' files and stored objects",
 		dir:      "cmd/wherry",
@@ -60,7 +60,7 @@ var gate = []group{
 		),
 	},
 
-	// These are chosen from the other tests that make test skips or shortens.
+	// These are a selection of the other tests that make test skips or shortens.
 	{
 		name:     "Generated histories of children",
 		dir:      "test",

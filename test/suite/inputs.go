@@ -17,14 +17,15 @@ import (
 	"strings"
 )
 
-// go test reuses a cached result if the test binary is unchanged, and so are the environment
-// variables and the module's files that the tests have read. It does not notice what TestMain reads
-// before the tests, files in other modules, or what a child process reads. This file computes a
-// fingerprint of those inputs. In doubt it includes too much, which only costs another run.
+// go test reuses a cached result as long as the test binary is unchanged, along with the
+// environment variables and module files that the tests read. However, it doesn't track what
+// TestMain reads before the tests, what child processes read, or files in other modules. This file
+// fingerprints those inputs. It errs on the side of including too much, which only costs an extra
+// run.
 
-// setInputs gives each job the fingerprint of its inputs. Every package depends on the API server
-// binary, the environment and its own directory. A package whose tests may read other directories
-// depends on the whole checkout.
+// setInputs assigns each job a fingerprint of its inputs. Every package depends on the API server
+// binary, the environment and its own directory, but a package whose tests may read other
+// directories depends on the whole checkout.
 func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 	if os.Getenv("USE_EXISTING_CLUSTER") != "" {
 		return nil // an external cluster has no fingerprint, so no result is reused
@@ -53,7 +54,7 @@ func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 	return nil
 }
 
-// relevantVariable matches the environment variables that change how a test or a program of ours is
+// relevantVariable matches the environment variables that affect how our tests and programs are
 // built or run.
 var relevantVariable = regexp.MustCompile(
 	`^(WHERRY_|KUBE|TEST_ASSET_|HELM_|GO|CGO_|XDG_(CACHE|CONFIG|DATA)_HOME=|(PATH|HOME|TMPDIR|TZ|CI)=)`)
@@ -86,7 +87,7 @@ func fingerprintCheckout(ctx context.Context, root string) (string, error) {
 	return string(gitStatus) + files, err
 }
 
-// outputDirs are the names of folders that builds and tests write to.
+// outputDirs names the directories that builds and tests write to.
 var outputDirs = []string{".git", ".wherry", "bin", "dist"}
 
 // fingerprintFolder hashes the files in a directory tree, except build output.
@@ -106,9 +107,9 @@ func fingerprintFolder(folder string) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)), err
 }
 
-// writeFileFingerprint writes a line with a file's name, mode, modification time and hash. The time
-// matters if the file is edited while the tests run and changed back later: their result must not
-// count for the restored content.
+// writeFileFingerprint writes a line with a file's name, mode, modification time and hash. Without
+// the time, a file that was edited during a test run and later reverted would wrongly reuse that
+// run's result.
 func writeFileFingerprint(sum io.Writer, name string) error {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() {

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// job is one invocation of go test, for some of the packages of a step. A step is a set of packages
-// in one module that are tested with the same flags. Its dir is "." for the root module.
+// job is a single go test invocation for some of a step's packages. A step is a set of packages in
+// one module that are tested with the same flags. Its dir is "." for the root module.
 type job struct {
 	step
 	// packageDir is the directory of the job's only package. It is empty for a job that combines
@@ -28,9 +28,9 @@ type job struct {
 	inputs string
 }
 
-// jobsOf divides steps into jobs, the slowest first. Each package with tests gets a job, so that it
-// has its own time and inputs. The root module is one job: its packages are quick, and go test
-// knows all that they use.
+// jobsOf divides steps into jobs, slowest first. Each package with tests gets its own job, so that
+// it is timed and fingerprinted separately. The exception is the root module, which is a single job
+// because its packages are quick and go test tracks all of their inputs.
 func jobsOf(root string, steps []step) []*job {
 	var jobs []*job
 	for _, s := range steps {
@@ -99,7 +99,8 @@ func (j *job) title() string {
 	return title
 }
 
-// args returns the arguments of the go command. pattern is for -run, and all turns -short off.
+// args returns the arguments for the go command. pattern is passed to -run, and all disables
+// -short.
 func (j *job) args(pattern string, all bool) []string {
 	args := slices.Concat([]string{"test", "-json"}, j.flags)
 	switch {
@@ -120,8 +121,8 @@ func (j *job) args(pattern string, all bool) []string {
 	return slices.Concat(args, j.packages, j.testFlags)
 }
 
-// withInputs adds a fingerprint to go test's cache key. There is no flag for that, but the pattern
-// of -skip is part of the key. So it skips a nonexistent test that is named after the fingerprint.
+// withInputs adds a fingerprint to go test's cache key. There is no flag for this, but the -skip
+// pattern is part of the key, so we skip a nonexistent test named after the fingerprint.
 func withInputs(args []string, inputs string) []string {
 	name := "^inputs-" + inputs + "$"
 	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-skip=") }); i >= 0 {
@@ -131,15 +132,15 @@ func withInputs(args []string, inputs string) []string {
 	return append(args, "-skip="+name)
 }
 
-// outcome is how a job ended. Its times include linking, and the servers and other programs that
-// the tests have run.
+// outcome describes how a job ended. Its times include linking, as well as any servers and other
+// programs that the tests ran.
 type outcome struct {
 	job       *job
 	wall, cpu time.Duration
 	err       error
 }
 
-// run runs go test, and sends its events.
+// run runs go test and forwards its events.
 func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
 	start := time.Now()
 	cmd := j.command(ctx, p.root, j.args(p.pattern, p.report.all))
@@ -160,7 +161,7 @@ func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
 	return outcome{job: j, wall: time.Since(start), cpu: cpuTime(cmd), err: err}
 }
 
-// readEvents sends the events of go test -json until it ends.
+// readEvents parses the output of go test -json and forwards each event until the output ends.
 func (j *job) readEvents(from io.Reader, events chan<- event) {
 	lines := bufio.NewReader(from)
 	for {

@@ -10,7 +10,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
-// mode says which groups of packages a make target tests, and with which flags.
+// mode defines which groups of packages a make target tests, and with which flags.
 type mode struct {
 	target       string           // the make target that selects this mode
 	groups       []group          // those of table.go or of gate.go
@@ -24,12 +24,12 @@ type mode struct {
 	announcement string           // what a whole run does and how long it takes
 }
 
-// Predicates for the fields runs and race.
+// Predicates for the runs and race fields.
 func allGroups(group) bool       { return true }
 func noGroups(group) bool        { return false }
 func markedForRace(g group) bool { return g.race }
 
-// Only fullMode runs go vet, because CI does that in make lint.
+// Only fullMode runs go vet, because CI already runs it in make lint.
 var (
 	// shortMode is the default, for everyday work.
 	shortMode = mode{
@@ -79,7 +79,7 @@ var (
 		announcement: "Running long forms, generated cases, the race detector and the tests of our tools: 25 minutes or more on 2 cores.",
 	}
 
-	// fullMode runs every group, with the race detector also for the whole module "test".
+	// fullMode runs every group, and extends the race detector to the whole "test" module.
 	fullMode = mode{
 		target: "test-all", groups: table, timeout: "70m",
 
@@ -92,7 +92,8 @@ var (
 	}
 )
 
-// only returns a copy of m that runs just one named part of .ci/full. An empty name returns m.
+// only returns a copy of m that is restricted to the named part of .ci/full, or m itself if part is
+// empty.
 func (m mode) only(part string) (mode, error) {
 	if part == "" {
 		return m, nil
@@ -107,7 +108,7 @@ func (m mode) only(part string) (mode, error) {
 	return m, nil
 }
 
-// command returns the make command for this mode with further flags for go test.
+// command returns the make command that runs this mode with additional go test flags.
 func (m mode) command(testFlags string) string {
 	if testFlags == "" {
 		return "make " + m.target

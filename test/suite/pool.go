@@ -47,8 +47,8 @@ func (p *pool) compile(ctx context.Context, steps []step) {
 	p.report.printf("Compiling took %s, and %.0f s of CPU time.\n", time.Since(start).Round(time.Second), cpu.Seconds())
 }
 
-// run runs the jobs in their order, and reports their events. It returns an error if go test failed
-// although no test did.
+// run starts the jobs in order and reports their events. It returns an error if go test failed
+// without any test failing.
 func (p *pool) run(ctx context.Context, jobs []*job) error {
 	events, outcomes := make(chan event), make(chan outcome)
 	tick := time.NewTicker(time.Second)
@@ -58,7 +58,7 @@ func (p *pool) run(ctx context.Context, jobs []*job) error {
 	var running []*job
 	var errs []error
 	for {
-		// Start all jobs that can start, and only then wait for the running ones.
+		// Start every job that can start before waiting for the running ones.
 		next := nextJob(waiting, running)
 		if next >= 0 && ctx.Err() == nil {
 			j := waiting[next]

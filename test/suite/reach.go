@@ -15,7 +15,7 @@ import (
 // modulePath is the import path of the root of the repository.
 const modulePath = "github.com/wherry-dev/wherry"
 
-// outsideAccess matches code that may run a program, or find a file outside its folder.
+// outsideAccess matches code that may run a program or locate a file outside its folder.
 var outsideAccess = regexp.MustCompile(strings.Join([]string{
 	// Running a program, directly or through a library.
 	`"os/exec"`, `/(testscript|gexec)"`, `[/"]go/(packages|build|importer)"`, `os\.StartProcess`,
@@ -23,17 +23,17 @@ var outsideAccess = regexp.MustCompile(strings.Join([]string{
 	`os\.Getwd`, `filepath\.Abs`, `runtime\.Caller\(0\)`, "[\"`/]\\.\\.[\"`/]",
 }, "|"))
 
-// serverStarters are the packages that only build or run the API server, which is an input of all
-// tests.
+// serverStarters are exempt from outsideAccess, because they only build or run the API server,
+// which is already an input of every test.
 var serverStarters = []string{"test/envtest", "test/envtest/program", "test/internal/compiler"}
 
-// testBuild is the package whose code runs only in an operator that operatortest has built. A test
-// that imports operatortest leaves its folder anyway.
+// testBuild is exempt too, because its code runs only in operators built by operatortest, and a
+// test that imports operatortest leaves its folder anyway.
 const testBuild = "internal/testbuild"
 
-// reach determines from source code which tests may "leave" their folder, that is, read files
-// outside it. setInputs reruns those after any change in the checkout. If the source cannot be
-// read, reach assumes that they do.
+// reach analyzes source code to determine which tests may "leave" their folder, that is, read files
+// outside it. setInputs makes those tests rerun after any change to the checkout. If the source
+// cannot be read, reach assumes that the tests do leave.
 type reach struct {
 	root     string
 	imported map[string]bool // the answers for imported packages, by folder

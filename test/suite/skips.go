@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// addSkip notes a skipped test. With -v it prints the test, and otherwise it counts the reason.
+// addSkip records a skipped test. With -v it prints the test's output; otherwise it tallies the
+// reason.
 func (r *report) addSkip(id testID) {
 	r.skipped = append(r.skipped, id.fullName())
 	if id.job.isVerbose() {
@@ -20,11 +21,11 @@ func (r *report) addSkip(id testID) {
 	r.skipReasons[skipReason(r.output[id])]++
 }
 
-// logMessage captures the first line of a message of t.Log or t.Skip.
+// logMessage captures the first line of a t.Log or t.Skip message.
 var logMessage = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
 
-// skipReason returns the last message in the output of a skipped test. go test does not tell the
-// message of t.Skip from others.
+// skipReason returns the last message in a skipped test's output, because go test doesn't
+// distinguish the t.Skip message from others.
 func skipReason(output []string) string {
 	var reason string
 	for _, line := range output {

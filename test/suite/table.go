@@ -25,13 +25,14 @@ const (
 	inStock                     // make test-stock, which has its own plan
 )
 
-// table says how each package is tested. A package belongs to the first group that matches it.
+// table defines how each package is tested. A package belongs to the first group that matches it.
 //
-// The "short form" of a test is what it does with -short, and the "long form" what it does without.
-// A group needs inLong if its tests have a long form or need the race detector. .ci/full then runs
-// it only with make test-long.
+// A test's "short form" is what it does with -short, and its "long form" is what it does without.
+// Set inLong on a group if its tests have a long form or need the race detector. .ci/full then runs
+// the group only as part of make test-long.
 var table = []group{
-	// The race detector makes their many seeds ten times slower, so it gets only the short form.
+	// The simulations run many seeds and are ten times slower under the race detector, so only their
+	// short form runs with it.
 	{name: "Simulations", dir: ".", packages: simulations, in: inTest | inLong, part: "root"},
 	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, part: "root", race: true},
 	{
@@ -59,7 +60,8 @@ var table = []group{
 			"./integration/situations",
 		},
 	},
-	// These need no race detector, because the groups above run the same concurrent code with it.
+	// These can skip the race detector, because the groups above already run the same concurrent code
+	// with it.
 	{
 		name: "Other integration tests, and rules", dir: "test",
 		in: inTest | inLong, part: "integration", packages: []string{"./integration/...", "./repository"},
@@ -92,7 +94,7 @@ var table = []group{
 		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"},
 	},
 
-	// Their long form only tries more faults, which make soak-faults does.
+	// The long form of these two only tries more faults, which make soak-faults covers.
 	{name: "Greeter example", dir: "examples/greeter", packages: everything, in: inTest},
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest},
 	// This is not in make test, because it would download many more modules.
@@ -125,14 +127,14 @@ var table = []group{
 	{name: "Tools for releases", dir: "test/release", packages: everything, in: inLong, part: "release"},
 }
 
-// earlyRelease is the commit of an old release, from which the upgrade of a project is tested too.
+// earlyRelease is the commit of an old release that project upgrades are also tested from.
 const earlyRelease = "71265eb"
 
 // lastRelease is the commit of the newest release.
 const lastRelease = "97ed50f"
 
-// slowest are the packages that start first, so that none of them runs alone at the end. "." is the
-// whole root module.
+// slowest lists the packages to start first, so that none of them is left running alone at the end.
+// "." stands for the whole root module.
 var slowest = []string{
 	"test/release", "test/fault", ".", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
 	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager",
@@ -157,7 +159,7 @@ var (
 	everything = []string{"./..."}
 	// simulations are the packages of the root module whose long form runs many seeds.
 	simulations = []string{"./cache", "./manager/shards"}
-	// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile
-	// writes the file.
+	// onWherry builds the bench module with Wherry instead of controller-runtime, using a module file
+	// that the Makefile generates.
 	onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
 )

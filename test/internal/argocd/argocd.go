@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package argocd sends the delete requests of an Argo CD that tracks objects by label.
+// Package argocd simulates the deletions that Argo CD makes when it tracks objects by label.
 package argocd
 
 import (
@@ -16,10 +16,11 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// InstanceLabel has the name of the Application that an object belongs to.
+// InstanceLabel holds the name of the Application that an object belongs to.
 const InstanceLabel = "app.kubernetes.io/instance"
 
-// Operation is a reason for Argo CD to delete objects, named as the sync option that forbids it.
+// Operation is a reason for Argo CD to delete objects. Its value is the name of the sync option
+// that can forbid it.
 type Operation string
 
 const (
@@ -27,9 +28,10 @@ const (
 	Delete Operation = "Delete" // the Application is deleted
 )
 
-// Run deletes the Secrets and PVCs that Argo CD would, for an Application that has none in git.
-// app is the Application's name and its target namespace, which must have no StatefulSet: Argo CD
-// counts one as the owner of its PVCs. Run returns the names of the objects that it has tracked.
+// Run deletes the Secrets and PVCs that Argo CD would delete for an Application that has none in
+// git, and returns the names of the tracked objects. app holds the Application's name and target
+// namespace. The namespace must not contain a StatefulSet, because Argo CD would treat it as the
+// owner of its PVCs.
 func (o Operation) Run(t *testing.T, c client.Client, app client.ObjectKey) (tracked []string) {
 	t.Helper()
 	for _, kind := range []string{"PersistentVolumeClaim", "Secret"} {

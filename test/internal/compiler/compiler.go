@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package compiler tunes the Go compiler's flags and garbage collector, so that Kubernetes builds faster.
+// Package compiler tunes the Go compiler's flags and garbage collector to build Kubernetes faster.
 package compiler
 
 import (
@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// WithFewerCollections returns env, the environment for a go command or a test, with GOGC=400 added
-// unless the user has set GOGC. The compiler then needs about a fifth less CPU time and a third
-// more memory. GOGC does not invalidate the build cache.
+// WithFewerCollections adds GOGC=400 to env, the environment for a go command or a test, unless the
+// user has set GOGC. This cuts the compiler's CPU time by about a fifth at the cost of a third more
+// memory, and does not invalidate the build cache.
 //
-// Tests pass the setting on to their servers and tools, which also run faster. Do not use it for a
-// user's program, or for a benchmark.
+// The servers and tools that tests start inherit the setting, and run faster too. Do not use it for
+// a user's program or a benchmark.
 func WithFewerCollections(env []string) []string {
 	alreadySet := slices.ContainsFunc(env, func(variable string) bool {
 		return strings.HasPrefix(variable, "GOGC=") && variable != "GOGC="

@@ -11,9 +11,8 @@ import (
 //go:embed quickflags.txt
 var quickFlagsFile string
 
-// QuickFlags returns a value for GOFLAGS with which the API server compiles in less time, and runs
-// slightly slower. Do not use it for a program that a benchmark measures, or for a server that
-// others will download.
+// QuickFlags returns a GOFLAGS value that makes the API server compile faster but run slightly
+// slower. Do not use it for a benchmarked program or a server that others will download.
 func QuickFlags() string {
 	var flags []string
 	for line := range strings.Lines(quickFlagsFile) {

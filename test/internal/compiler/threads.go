@@ -11,15 +11,15 @@ import (
 	"slices"
 )
 
-// fewCores is the largest number of cores that a build keeps busy with whole packages. With more,
-// the threads of one compiler shorten the wait for a large package.
+// fewCores is the most cores that a build can keep busy by compiling packages in parallel. Beyond
+// that, a multithreaded compiler helps by shortening the wait for large packages.
 const fewCores = 4
 
-// UseOneThreadEach makes a call of go build or go list run one single-threaded compiler on each
-// core, which needs about a tenth less CPU time and does not invalidate the build cache. It does
-// nothing on a large machine, or if the user has set GOMAXPROCS.
+// UseOneThreadEach makes a go build or go list command run one single-threaded compiler per core.
+// This saves about a tenth of the CPU time and does not invalidate the build cache. It is a no-op
+// on a large machine or if the user has set GOMAXPROCS.
 //
-// Do not use it for go test, whose tests would get one thread too.
+// Do not use it for go test, because the tests would be limited to one thread too.
 func UseOneThreadEach(cmd *exec.Cmd) {
 	cores := runtime.GOMAXPROCS(0)
 	if cores > fewCores || os.Getenv("GOMAXPROCS") != "" {

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package concepts has the wrong and the right example of idempotency in docs/concepts.md.
+// Package concepts contains the wrong and right examples of idempotency from docs/concepts.md.
 package concepts
 
 import (

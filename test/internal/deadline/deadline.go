@@ -5,11 +5,11 @@
 // -timeout kills the process. A wait that times out can report what it was waiting for, whereas go
 // test prints only the stacks of all goroutines.
 //
-// The last seconds before the deadline are a reserve for reporting the failure and cleaning up.
-// Waits end before the reserve begins (see [Limit]), while cleanup may use part of it (see
+// The last few seconds before the deadline are reserved for reporting the failure and cleaning up.
+// Waits end before this reserve begins (see [Limit]), while cleanup may use part of it (see
 // [Grace]).
 //
-// All tests of a process share one deadline. Outside a test, no timeout is changed.
+// All tests in a process share one deadline. Outside a test, timeouts are left unchanged.
 package deadline
 
 import (
@@ -27,11 +27,11 @@ import (
 const (
 	// Never is the limit for a wait that has no timeout of its own.
 	Never time.Duration = math.MaxInt64
-	// maxReserve is the most time that is reserved for reporting a failure and stopping processes.
+	// maxReserve caps the time reserved for reporting a failure and stopping processes.
 	maxReserve = 5 * time.Second
 )
 
-// ErrNear is the reason why a wait has ended early.
+// ErrNear explains that a wait was cut short by the approaching deadline.
 var ErrNear = errors.New("go test is about to time out; if the tests need more time, raise -timeout")
 
 type timedTest interface{ Deadline() (time.Time, bool) }
@@ -63,8 +63,8 @@ func pollForRun() {
 	}
 }
 
-// isRunning reports whether m.Run has started, by searching the goroutines' stacks for it. If not,
-// it advances process.earliestStart. The caller must hold the lock of process.
+// isRunning reports whether m.Run has started, by searching the goroutine stacks for it. If not, it
+// advances process.earliestStart. The caller must hold process's lock.
 func isRunning() bool {
 	if !process.running {
 		// A truncated dump is enough, because the main goroutine comes first or second.
@@ -77,16 +77,16 @@ func isRunning() bool {
 	return process.running
 }
 
-// Learn takes the exact deadline from t. Until it is called, the deadline is estimated from
-// -timeout, because envtest's API has no testing.T.
+// Learn records the exact deadline from t. Until it is called, the deadline has to be estimated
+// from -timeout, because envtest's API takes no testing.T.
 func Learn(t testing.TB) {
 	process.Lock()
 	defer process.Unlock()
 	process.test, _ = t.(timedTest)
 }
 
-// Limit returns the timeout for waiting for a condition. That is usual, unless the deadline leaves
-// less time. The result may be zero.
+// Limit returns the timeout for a wait: usual, or less if the deadline is too close. The result may
+// be zero.
 func Limit(usual time.Duration) time.Duration { return min(usual, current().forWait()) }
 
 // Grace is like Limit, but may use part of the reserve. It is for operations that must still work
@@ -102,13 +102,13 @@ func WithGrace(ctx context.Context, usual time.Duration) (context.Context, conte
 	return context.WithTimeout(ctx, limit)
 }
 
-// Near reports whether the time for waits is used up.
+// Near reports whether the time available for waits has run out.
 func Near() bool {
 	b := current()
 	return b.left > 0 && b.left <= b.reserve
 }
 
-// Explain adds ErrNear to an error if the time for waits is used up.
+// Explain joins ErrNear to a non-nil err if the time available for waits has run out.
 func Explain(err error) error {
 	if err == nil || !Near() || errors.Is(err, ErrNear) {
 		return err
@@ -142,8 +142,8 @@ func current() budget {
 		return budget{}
 	}
 
-	// The estimated deadline is a little early, and far too early if m.Run is called a second time.
-	// So leave short timeouts alone: with the default -timeout, those of up to 30 s.
+	// The estimated deadline is slightly early, or far too early if m.Run is called a second time, so
+	// leave short timeouts alone. With the default -timeout, "short" means up to 30 s.
 	return budget{left: time.Until(process.earliestStart.Add(timeout)), reserve: reserve, minLimit: timeout / 20}
 }
 
@@ -170,8 +170,8 @@ func (b budget) forWait() time.Duration {
 		return Never
 	}
 
-	// Round the timeout, because error messages print it. Round up, so that Near is true once it
-	// has expired.
+	// Round the timeout because error messages print it, and round up so that Near is true once it has
+	// expired.
 	const unit = 100 * time.Millisecond
 	return max((b.left - b.reserve + unit - 1).Truncate(unit), b.minLimit)
 }

@@ -20,13 +20,13 @@ type evidence struct {
 	root, dir, test string
 	isUnfinished    bool
 	own             string // the output of the test
-	// whole is the output of the package. The runtime's reports are looked for there, because
-	// go test attributes them to whichever test has printed last.
+	// whole is the output of the entire package. We search it for the runtime's reports, because go
+	// test attributes them to whichever test printed last.
 	whole string
 }
 
 var (
-	// message matches what t.Error or t.Log prints. Further lines are indented more.
+	// message matches the output of t.Error or t.Log, including its indented continuation lines.
 	message = regexp.MustCompile(`(?m)^    ([\w.-]+\.go):(\d+): .*(?:\n        .*)*`)
 	logCall = regexp.MustCompile(`\.Logf?\(`)
 	// framing matches the lines that go test prints around the output of tests.
@@ -35,7 +35,7 @@ var (
 	frame   = regexp.MustCompile(`(?m)^\s+(\S.*\.go:\d+)(?: \+0x.*)?$`)
 )
 
-// reason says in one line where and why the test has failed.
+// reason summarizes in one line where and why the test failed.
 func (e evidence) reason() string {
 	reasons := e.messages()
 
@@ -64,8 +64,8 @@ func (e evidence) reason() string {
 	return e.declaration() + cmp.Or(oneLine(framing.ReplaceAllString(e.own, "")), "failed without a message")
 }
 
-// declaration returns the place of the test's function as a prefix, such as "a_test.go:7: ". It is
-// empty if there is no such function.
+// declaration returns the location of the test function as a prefix such as "a_test.go:7: ", or ""
+// if there is no such function.
 func (e evidence) declaration() string {
 	dir := os.DirFS(filepath.Join(e.root, e.dir))
 	files, _ := fs.Glob(dir, "*_test.go")
@@ -78,7 +78,7 @@ func (e evidence) declaration() string {
 	return ""
 }
 
-// messages returns the first and the last two errors of the test.
+// messages returns the test's first error and its last two.
 func (e evidence) messages() []string {
 	var errs []string
 	for _, m := range message.FindAllStringSubmatch(e.own, -1) {
@@ -93,7 +93,8 @@ func (e evidence) messages() []string {
 	return errs
 }
 
-// isLog reports whether a line of the package calls t.Log, whose output looks like that of t.Error.
+// isLog reports whether the given source line calls t.Log. The output alone can't tell us, because
+// it looks the same as that of t.Error.
 func (e evidence) isLog(file, line string) bool {
 	source, _ := os.ReadFile(filepath.Join(e.root, e.dir, file)) // in doubt, the message counts
 	lines := strings.Split(string(source), "\n")
@@ -101,7 +102,7 @@ func (e evidence) isLog(file, line string) bool {
 	return 0 < n && n <= len(lines) && logCall.MatchString(lines[n-1])
 }
 
-// goroutine returns the stack of the test, or of its newest subtest. It is empty if there is none.
+// goroutine returns the stack of the test or its newest subtest, or "" if there is none.
 func (e evidence) goroutine(stacks string) string {
 	function := regexp.MustCompile(`\.` + regexp.QuoteMeta(topLevel(e.test)) + `[.(]`)
 	for _, stack := range slices.Backward(strings.Split(stacks, "\n\n")) {
@@ -112,7 +113,7 @@ func (e evidence) goroutine(stacks string) string {
 	return ""
 }
 
-// place returns the innermost file and line of a stack that is in the repository.
+// place returns the file and line of the innermost stack frame that is in the repository.
 func (e evidence) place(stack string) string {
 	for _, m := range frame.FindAllStringSubmatch(stack, -1) {
 		if place, isOurs := strings.CutPrefix(m[1], filepath.ToSlash(e.root)+"/"); isOurs {
@@ -122,8 +123,8 @@ func (e evidence) place(stack string) string {
 	return "code outside the repository"
 }
 
-// oneLine joins the lines of a text. Of a long one it keeps both ends, because the output of a
-// failed command has its error last.
+// oneLine collapses text into a single line. It shortens long text in the middle, because a failed
+// command prints its error last.
 func oneLine(text string) string {
 	const end = 250
 	line := []rune(strings.Join(strings.Fields(text), " "))

@@ -9,14 +9,15 @@ import (
 	"strings"
 )
 
-// Pattern returns the value of go test -run that selects exactly this test. For TestA/b, that is
-// ^TestA$/^b$.
+// Pattern returns the go test -run pattern that selects exactly this test, such as ^TestA$/^b$ for
+// TestA/b.
 func Pattern(test string) string {
 	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 }
 
-// OnlySkipped reports whether a run has skipped all that it selected, given the names of its passed
-// and skipped tests. The parent of a skipped subtest does not count, although go test lets it pass.
+// OnlySkipped reports whether a run skipped every test that it selected, given the names of the
+// passed and skipped tests. The parent of a skipped subtest doesn't count as passed, even though go
+// test reports it that way.
 func OnlySkipped(passed, skipped []string) bool {
 	for _, test := range passed {
 		isSubtest := func(other string) bool { return strings.HasPrefix(other, test+"/") }

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package failure finds out from the output of go test which tests have failed and why. It writes
-// the summary at the end of a run, which is often all that a CI system shows.
+// Package failure works out from the output of go test which tests failed and why. It writes the
+// summary at the end of a run, which is often all that a CI system shows.
 package failure
 
 import (
@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Failure is a failed test, or a package that has failed outside its tests.
+// Failure describes a failed test, or a package that failed outside its tests.
 type Failure struct {
 	Package string // its directory, such as ./cache
 	Test    string // empty for the package itself
@@ -23,15 +23,16 @@ type Failure struct {
 // maxExplained keeps a summary within 50 lines.
 const maxExplained = 24
 
-// Summary names all failures in its first line, by which .ci/steps finds it. Then each has a line
-// with its reason, and one with the command that repeats it. Without failures, it is empty.
+// Summary formats failures, or returns "" if there are none. The first line names them all, and is
+// how .ci/steps finds the summary. After that, each failure is shown with its reason and a command
+// to rerun it.
 func Summary(failures []Failure) string {
 	if len(failures) == 0 {
 		return ""
 	}
 
-	// One build error fails many packages, and one fault many cases. Those must not push out the
-	// other failures, so the first of each kind comes first.
+	// A single build error can fail many packages, and a single bug many cases. List one failure of
+	// each kind first, so that the repeats don't push out the others.
 	var first, similar []Failure
 	for _, f := range failures {
 		if slices.ContainsFunc(first, f.resembles) {
@@ -65,7 +66,7 @@ func (f Failure) resembles(other Failure) bool {
 	return f.Package == other.Package && topLevel(f.Test) == topLevel(other.Test)
 }
 
-// repetition returns the command that runs only this test.
+// repetition returns the command that reruns only this test.
 func (f Failure) repetition() string {
 	command := f.Command + " PKG=" + f.Package
 	if f.Test == "" {
@@ -74,12 +75,12 @@ func (f Failure) repetition() string {
 	return command + " RUN=" + Quote(Pattern(f.Test))
 }
 
-// Quote makes text one word for a shell.
+// Quote quotes text as a single shell word.
 func Quote(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// topLevel returns the name of the function of a test or subtest.
+// topLevel returns the name of the top-level test function for a test or subtest.
 func topLevel(test string) string {
 	name, _, _ := strings.Cut(test, "/")
 	return name

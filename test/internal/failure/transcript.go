@@ -9,12 +9,13 @@ import (
 	"strings"
 )
 
-// Event is the part of a line of go test -json that tells what a test did; see go doc test2json.
+// Event holds the fields of a go test -json line that describe what a test did. See go doc
+// test2json.
 type Event struct {
 	Action, Test, Output string
 }
 
-// Transcript is one run of the tests of a package.
+// Transcript records one run of a package's tests.
 type Transcript struct {
 	Root    string // the absolute path of the repository
 	Package string // as in Failure
@@ -22,8 +23,9 @@ type Transcript struct {
 	Events  []Event
 }
 
-// Failures returns at least one failure, so call it only if the package has failed. It leaves out
-// the parents of failed subtests. After a panic or a timeout, the running tests count as failed.
+// Failures returns the failed tests, omitting the parents of failed subtests. Tests that were still
+// running at a panic or timeout count as failed. It always returns at least one failure, so call it
+// only if the package failed.
 func (t Transcript) Failures() []Failure {
 	var whole strings.Builder
 	output, state := map[string][]string{}, map[string]string{}

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// Timeout is the time in which an expected state must be reached.
+	// Timeout is how long to wait for an expected state.
 	Timeout = time.Minute
 	// pollInterval is the time between two checks.
 	pollInterval = 20 * time.Millisecond
 )
 
-// Must ends the test if there is an error.
+// Must fails the test immediately if any of errs is non-nil.
 func Must(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -24,13 +24,13 @@ func Must(t testing.TB, errs ...error) {
 	}
 }
 
-// Eventually waits until check returns nil. After Timeout, it ends the test with the last error.
+// Eventually waits until check returns nil. After Timeout, it calls t.Fatalf with the last error.
 func Eventually(t testing.TB, what string, check func() error) {
 	t.Helper()
 	EventuallyWithin(t, Timeout, what, check)
 }
 
-// EventuallyWithin is Eventually with another limit.
+// EventuallyWithin is like Eventually, but with a custom timeout.
 func EventuallyWithin(t testing.TB, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	var err error
@@ -39,7 +39,7 @@ func EventuallyWithin(t testing.TB, limit time.Duration, what string, check func
 	}
 }
 
-// Within waits until ok returns true. After limit, it ends the test.
+// Within waits until ok returns true, and calls t.Fatalf if that takes longer than limit.
 func Within(t testing.TB, limit time.Duration, what string, ok func() bool) {
 	t.Helper()
 	if !poll(limit, ok) {

@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// LateTest is a test whose time runs out on request. It collects failures instead of failing.
-// The deadline counts for the whole process, so the real test must not be parallel.
+// LateTest wraps a test so that it can be made to run out of time, and records failures instead of
+// failing. Because the deadline applies to the whole process, the real test must not be parallel.
 type LateTest struct {
 	*testing.T
-	// Late keeps the deadline a few seconds ahead, however slow the machine is.
+	// While Late is set, the deadline stays a few seconds away, however slow the machine is.
 	Late atomic.Bool
 
 	failures strings.Builder
 }
 
-// Deadline is that of the real test unless Late is set.
+// Deadline returns the real test's deadline unless Late is set.
 func (l *LateTest) Deadline() (time.Time, bool) {
 	if l.Late.Load() {
 		return time.Now().Add(4900 * time.Millisecond), true
@@ -31,7 +31,8 @@ func (l *LateTest) Deadline() (time.Time, bool) {
 	return l.T.Deadline()
 }
 
-// WantFailure calls f, and fails the real test unless f reports all texts. It resets Late.
+// WantFailure calls f, and fails the real test unless f's failures contain all of texts. It resets
+// Late.
 func (l *LateTest) WantFailure(f func(), texts ...string) {
 	l.Helper()
 	l.failures.Reset()
@@ -47,12 +48,12 @@ func (l *LateTest) WantFailure(f func(), texts ...string) {
 	}
 }
 
-// Errorf collects a failure.
+// Errorf records a failure.
 func (l *LateTest) Errorf(format string, args ...any) {
 	fmt.Fprintln(&l.failures, fmt.Sprintf(format, args...))
 }
 
-// Fatalf collects a failure, and ends the function of WantFailure.
+// Fatalf records a failure and exits the function that was passed to WantFailure.
 func (l *LateTest) Fatalf(format string, args ...any) {
 	l.Errorf(format, args...)
 	runtime.Goexit()

@@ -15,20 +15,21 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// Wherry's tests delete objects, so a variable in the shell must not lead them to the user's cluster.
-// Removing it here also covers the tests that start an Environment themselves. A test of the
-// variable can still call t.Setenv.
+// Wherry's tests delete objects, so a stray shell variable must not point them at the user's
+// cluster. Unsetting it here also covers tests that start their own Environment. A test of the
+// variable itself can still call t.Setenv.
 func init() {
 	if err := os.Unsetenv("USE_EXISTING_CLUSTER"); err != nil {
 		panic(err)
 	}
 }
 
-// StartLimit is the time in which a server must be ready.
+// StartLimit is how long a server may take to become ready.
 const StartLimit = 2 * time.Minute
 
-// Run runs the tests of a package on one server, and returns the exit code for TestMain. Before the tests, it calls setUp with a
-// configuration that has all permissions. If the server does not stop cleanly, the package fails.
+// Run runs a package's tests against a single server, and returns the exit code for TestMain.
+// Before the tests, it calls setUp with a fully privileged configuration. The package fails if the
+// server does not stop cleanly.
 func Run(m *testing.M, env *envtest.Environment, setUp func(*rest.Config) error) (code int) {
 	fail := func(step string, err error) int {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", step, err)
@@ -49,7 +50,8 @@ func Run(m *testing.M, env *envtest.Environment, setUp func(*rest.Config) error)
 	return m.Run()
 }
 
-// Start starts a server that runs until the test ends. It returns a configuration that has all permissions.
+// Start starts a server that runs until the test ends, and returns a fully privileged
+// configuration.
 func Start(t testing.TB, env *envtest.Environment) *rest.Config {
 	t.Helper()
 	config, err := start(env)

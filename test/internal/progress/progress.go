@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package progress shows the progress of a command in one line of a terminal.
+// Package progress shows a command's progress on a single terminal line.
 package progress
 
 import (
@@ -15,8 +15,8 @@ import (
 // Prefix marks a line as a progress line.
 const Prefix = "... "
 
-// prefixes lists all beginnings of progress lines, including those that package envtest/program
-// writes.
+// prefixes lists every prefix that marks a progress line, including those that package
+// envtest/program writes.
 var prefixes = []string{Prefix, "building the API server program: ", "downloading the API server program: "}
 
 // ANSI escape sequences.

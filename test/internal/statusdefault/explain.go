@@ -1,8 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package statusdefault explains why the API server has rejected the default of a CRD's status.
-// The types that Wherry scaffolds have such a default, so a user can break it without knowing of it.
+// Package statusdefault explains why the API server rejected the default for a CRD's status.
+// Wherry's scaffolded types include this default, so users can break it without knowing that it
+// exists.
 package statusdefault
 
 import (
@@ -34,8 +35,8 @@ const (
 		"A rule on the status, or a marker such as MinProperties, must also hold before the controller has written the status."
 )
 
-// Explain adds the fixes to an error with which the API server has rejected the default of a CRD's
-// status. It returns any other error, or nil, unchanged.
+// Explain appends suggested fixes to err if it is the API server's rejection of a CRD's status
+// default. Any other value, including nil, is returned unchanged.
 func Explain(err error) error {
 	statusErr, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || statusErr.ErrStatus.Details == nil {
@@ -68,7 +69,7 @@ func Explain(err error) error {
 func fixFor(field, message string) string {
 	hasUnknownFields := strings.HasSuffix(message, "must not have unknown fields")
 
-	// The server prints the whole default, and does not say which of its fields is unknown.
+	// The server prints the whole default without identifying the unknown field.
 	hasOnlyGeneration := strings.Contains(message, `{"observedGeneration":-1}`)
 
 	switch {

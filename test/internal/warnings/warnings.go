@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package warnings collects warnings from passing tests, whose output go test hides. A project's
-// "make test" names a file in WHERRY_WARNINGS, and prints that file after the tests.
+// "make test" sets WHERRY_WARNINGS to a file name, and prints the file after the tests.
 package warnings
 
 import (

@@ -19,8 +19,8 @@ import (
 // GetConfig loads the configuration for the API server.
 //
 // It returns client-go's errors unwrapped, because clientcmd.IsEmptyConfig and
-// clientcmd.IsConfigurationInvalid do not recognize wrapped errors. The fuller message, which names
-// the file and says what to do, is logged instead.
+// clientcmd.IsConfigurationInvalid do not recognize wrapped errors. The more detailed message,
+// which names the file and suggests a fix, is logged instead.
 func GetConfig() (*rest.Config, error) { return GetConfigWithContext("") }
 
 // GetConfigWithContext is like GetConfig, but uses the named context of the kubeconfig instead of
