@@ -22,8 +22,8 @@ const (
 	native   library = "wherry"        // Wherry, by its own import paths
 )
 
-// build compiles a program in the directory programs, once, and returns the path of the stripped
-// binary. Build tags may follow the name, as in "operator,project".
+// build compiles a program from the programs directory, unless it is already built, and returns the
+// path of the stripped binary. Build tags may follow the name, as in "operator,project".
 func (b *bench) build(name string, lib library) (string, error) {
 	path := filepath.Join(b.dir, name+"-"+string(lib))
 	if _, err := os.Stat(path); err == nil {
@@ -75,7 +75,7 @@ func replaceModule(dir string) ([]string, error) {
 
 const theirPath, ourPath = "sigs.k8s.io/controller-runtime", "github.com/wherry-dev/wherry"
 
-// ourImports translates the import paths that the programs use. The first match counts.
+// ourImports translates the programs' import paths. The first match wins.
 var ourImports = strings.NewReplacer(
 	theirPath+"/pkg/handler", ourPath+"/controller/handler",
 	theirPath+"/pkg/reconcile", ourPath+"/controller/reconcile",
@@ -86,8 +86,8 @@ var ourImports = strings.NewReplacer(
 	theirPath, ourPath,
 )
 
-// replaceImports copies the files of a program into dir, with Wherry's import paths. It returns
-// the flags that make go build use the copies.
+// replaceImports copies a program's files into dir, rewriting their imports to Wherry's paths, and
+// returns the flags that make go build use the copies.
 func replaceImports(dir, name string) ([]string, error) {
 	files, err := filepath.Glob(filepath.Join("programs", name, "*.go"))
 	if err != nil {

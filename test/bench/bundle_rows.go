@@ -23,7 +23,7 @@ import (
 const (
 	bundleCopies = 300
 	bundleBytes  = 200_000
-	// certificateBytes is about the size of a root certificate, before it is encoded as PEM.
+	// certificateBytes is the approximate size of a root certificate before PEM encoding.
 	certificateBytes = 1100
 	// projectMemoryLimit is what a new project derives from its container's limit of 128 MiB.
 	projectMemoryLimit = "GOMEMLIMIT=128000000"
@@ -75,8 +75,8 @@ func copyBundleOnce(b *bench, c *cluster, operators ...*program) error {
 	return nil
 }
 
-// createBundleInputs creates the App, its bundle and the namespaces, and makes that the state
-// to which reset returns.
+// createBundleInputs creates the App, its bundle and the namespaces, and takes the snapshot that
+// reset restores.
 func (c *cluster) createBundleInputs() error {
 	err := c.forEach(bundleCopies, func(ctx context.Context, i int) error {
 		labels := map[string]string{workload.WantsBundle: "true"}
@@ -95,8 +95,8 @@ func (c *cluster) createBundleInputs() error {
 	return err
 }
 
-// copyBundle adds one measurement to operator.runs. In one process, the operator creates all
-// copies, and then updates them with new certificates.
+// copyBundle appends one measurement to operator.runs, in which a single operator process creates
+// all the copies and then updates them with new certificates.
 func copyBundle(b *bench, c *cluster, operator *program) error {
 	path, err := b.build(operator.name, operator.lib)
 	if err != nil {

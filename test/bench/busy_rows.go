@@ -5,8 +5,8 @@ package main
 
 import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
-// busyTable has repeated reads and bursts of events. They show what it costs a busy operator that
-// Wherry packs cached objects, which means that it stores them as encoded bytes.
+// busyTable covers repeated reads and bursts of events. It shows what a busy operator pays for
+// Wherry's packing, which stores cached objects as encoded bytes.
 var busyTable = replayedTable{
 	newReplay: newReplay,
 	units:     []probe.Unit{probe.Call, probe.Allocated},
@@ -23,7 +23,7 @@ var busyTable = replayedTable{
 	},
 }
 
-// appEventsTable has bursts of events of a custom resource, which is sent as JSON.
+// appEventsTable covers bursts of events for a custom resource, which is sent as JSON.
 var appEventsTable = replayedTable{
 	newReplay: newAppReplay,
 	units:     busyTable.units,

@@ -38,7 +38,7 @@ func measureCRDs(b *bench, c *cluster) ([]result, error) {
 		return nil, err
 	}
 
-	// Without this wait, the first run would also handle the events of the CRDs' status.
+	// Wait for the CRDs, or the first run would also have to handle their status updates.
 	patience := envtest.CRDInstallOptions{MaxTime: c.stepTimeout, PollInterval: time.Second}
 	if err := envtest.WaitForCRDs(c.env.Config, all, patience); err != nil {
 		return nil, err
@@ -47,8 +47,8 @@ func measureCRDs(b *bench, c *cluster) ([]result, error) {
 	return measureBothWays(b, c, "CustomResourceDefinition", notPacked, "-crds")
 }
 
-// measureBothWays runs programs/reads with Wherry's default way to store a kind, and with the
-// other way. Both are compared with the same runs of controller-runtime.
+// measureBothWays runs programs/reads with Wherry's default storage for a kind and with the
+// alternative, and compares both with the same controller-runtime runs.
 func measureBothWays(b *bench, c *cluster, title string, other *remedy, args ...string) ([]result, error) {
 	ours := &program{name: "reads", lib: compat, args: args}
 	theirs := &program{name: "reads", lib: upstream, args: args}

@@ -3,8 +3,8 @@
 
 package main
 
-// captions say what each table of docs/figures.md measures, by the name of the table. They contain
-// no results, so they stay true after the next run.
+// captions describes what each table in docs/figures.md measures, keyed by table name. Captions
+// quote no results, so that they remain true after the next run.
 var captions = map[string]string{
 	"operator": "Each of 1,500 custom resources owns a Deployment, a Service and a ConfigMap, reads a Secret, " +
 		"and counts its two pods. A row names [the operator's code and the phase of its run](#terms-in-the-tables).",
@@ -47,8 +47,8 @@ const bundleCaption = "An operator with many large children copies one ConfigMap
 	"Wherry runs [`children.Apply`](children.md#children-in-other-namespaces), and controller-runtime hand-written code. " +
 	"Both have a new project's `GOMEMLIMIT` of 128 MB, and run once."
 
-// rowCaptions introduce the rows that have other columns than the rest of their table, by the name
-// of the row. Neighbours with the same caption share their columns.
+// rowCaptions introduces rows whose columns differ from the rest of their table, keyed by row name.
+// Adjacent rows with the same caption share their columns.
 var rowCaptions = map[string]string{
 	bundleRow:         bundleCaption,
 	bundleSettingsRow: bundleCaption,

@@ -12,9 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/pki"
 )
 
-// writeCertificate writes tls.crt and tls.key into dir, for the projects' metrics servers. Without
-// them, each library would generate a certificate at every start. That would favour Wherry, because
-// controller-runtime generates RSA keys, which take much longer.
+// writeCertificate writes tls.crt and tls.key into dir for the projects' metrics servers. Otherwise
+// each library would generate a certificate at every start, which would favour Wherry because
+// controller-runtime's RSA keys take much longer to generate.
 func writeCertificate(dir string) error {
 	validity := pki.Validity{Now: time.Now(), Lifetime: pki.ProcessLifetime}
 	pair, err := pki.NewServer("localhost", []string{"127.0.0.1"}, validity, nil)

@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// change makes the change that App i gets during churn. Of five Apps, one gets a new image, one
-// a new status of its Deployment, and three a new status of a pod.
+// change applies the churn for App i. Out of every five Apps, one gets a new image, one a new
+// Deployment status, and three a new pod status.
 func (c *cluster) change(ctx context.Context, i int) error {
 	switch i % 5 {
 	case 0:
@@ -29,7 +29,7 @@ func (c *cluster) change(ctx context.Context, i int) error {
 	return c.flipReadiness(ctx, i)
 }
 
-// changeImage gives App i another image tag, as a user would.
+// changeImage changes the image tag of App i, as a user would.
 func (c *cluster) changeImage(ctx context.Context, i int) error {
 	app := &workload.App{}
 	if err := c.Get(ctx, client.ObjectKeyFromObject(workload.NewApp(i)), app); err != nil {

@@ -27,8 +27,8 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// cluster is an embedded API server with the workload. The benchmark plays its users, kubelets
-// and controllers.
+// cluster is an embedded API server that holds the workload. The benchmark acts as its users,
+// kubelets and controllers.
 type cluster struct {
 	client.Client
 	apps       int
@@ -36,26 +36,26 @@ type cluster struct {
 	http       *http.Client
 	kubeconfig string
 	untouched  *envtest.Snapshot // before any operator ran
-	// stepTimeout is about ten times what the longest step needs.
+	// stepTimeout is about ten times the duration of the longest step.
 	stepTimeout time.Duration
 }
 
-// benchScheme has the kinds that the benchmark itself creates or replays.
+// benchScheme contains the kinds that the benchmark itself creates or replays.
 var benchScheme = func() *runtime.Scheme {
 	scheme := workload.Scheme()
 	utilruntime.Must(apiextensionsv1.AddToScheme(scheme))
 	return scheme
 }()
 
-// The field managers that the benchmark plays.
+// The field managers that the benchmark acts as.
 const (
 	user        = client.FieldOwner("kubectl")
 	kubelet     = client.FieldOwner("kubelet")
 	controllers = client.FieldOwner("kube-controller-manager")
 )
 
-// cluster returns the cluster with the given number of Apps. It runs until the benchmark ends, or
-// needs one of another size.
+// cluster returns a cluster with the given number of Apps. The cluster is reused until the
+// benchmark ends or asks for a different size.
 func (b *bench) cluster(apps int) (*cluster, error) {
 	if b.running != nil && b.running.apps == apps {
 		return b.running, nil
@@ -92,8 +92,8 @@ func (b *bench) untouchedCluster() (*cluster, error) {
 	return c, c.reset()
 }
 
-// inOwnCluster gives a row an empty cluster, so that its objects do not change the figures of other
-// rows. The shared cluster keeps running, because filling it again would take long.
+// inOwnCluster runs a row in its own empty cluster, so that its objects don't skew the other rows.
+// The shared cluster keeps running, because refilling it would be slow.
 func inOwnCluster(measure func(*bench, *cluster) ([]result, error)) func(*bench) ([]result, error) {
 	return func(b *bench) ([]result, error) {
 		c, err := startCluster(filepath.Join(b.dir, "kubeconfig-own"), 15*time.Minute)
@@ -106,7 +106,7 @@ func inOwnCluster(measure func(*bench, *cluster) ([]result, error)) func(*bench)
 	}
 }
 
-// startCluster starts an API server that has only the CRD of App, and writes its kubeconfig.
+// startCluster starts an API server with only the App CRD installed, and writes its kubeconfig.
 func startCluster(kubeconfig string, stepTimeout time.Duration) (*cluster, error) {
 	c := &cluster{
 		kubeconfig:  kubeconfig,
@@ -159,7 +159,7 @@ func (c *cluster) stepContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), c.stepTimeout)
 }
 
-// reset undoes all that operators and churn have done.
+// reset undoes all changes made by operators and churn.
 func (c *cluster) reset() error {
 	ctx, cancel := c.stepContext()
 	defer cancel()

@@ -21,8 +21,8 @@ import (
 // replayedApps is the number of Apps that get a burst of events.
 const replayedApps = 500
 
-// newAppReplay has only Apps, and a burst of their events. It copies the cluster's Apps as
-// unstructured objects, so that their JSON is like the server's.
+// newAppReplay returns a replay of Apps only, with a burst of their events. It copies the cluster's
+// Apps as unstructured objects, so that their JSON resembles the server's.
 func newAppReplay(c *cluster) (*replay, error) {
 	ctx, cancel := c.stepContext()
 	defer cancel()
@@ -57,8 +57,8 @@ func setReadyPods(app *unstructured.Unstructured, pods int) {
 	app.Object["status"] = map[string]any{"observedGeneration": app.GetGeneration(), "readyPods": int64(pods)}
 }
 
-// burstOfApps returns a watch in which the status of one App after the other changes. The last
-// event adds an App.
+// burstOfApps returns a watch stream that changes the status of each App in turn. The last event
+// adds an App.
 func burstOfApps(apps []unstructured.Unstructured) ([]byte, error) {
 	var events bytes.Buffer
 	for i := range workload.AppBurst {
@@ -79,7 +79,7 @@ func burstOfApps(apps []unstructured.Unstructured) ([]byte, error) {
 	return events.Bytes(), nil
 }
 
-// newCRDReplay has only CustomResourceDefinitions.
+// newCRDReplay returns a replay of CustomResourceDefinitions only.
 func newCRDReplay(*cluster) (*replay, error) {
 	list := &apiextensionsv1.CustomResourceDefinitionList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
 	for _, crd := range crds.All() {

@@ -29,8 +29,8 @@ func (appDefaults) Default(_ context.Context, app *workload.App) error {
 	return nil
 }
 
-// appReview returns an admission review for the creation of an App. Its keys are sorted, as the
-// server sends a custom resource.
+// appReview returns an admission review for the creation of an App. Its keys are sorted, as they
+// are when the server sends a custom resource.
 func appReview() ([]byte, error) {
 	app := workload.NewApp(0)
 	app.SetGroupVersionKind(workload.GroupVersion.WithKind("App"))

@@ -9,7 +9,7 @@ import (
 )
 
 // measureGrowth compares Wherry with itself at ten times the resources. It uses Apply with
-// SkipUnchangedWrites, which involves the most parts of the library.
+// SkipUnchangedWrites, because that exercises the most parts of the library.
 func measureGrowth(b *bench) (_ []result, err error) {
 	largeSize := 10 * b.resources
 	small := &operator{lib: compat, skipsUnchanged: true}
@@ -26,9 +26,9 @@ func measureGrowth(b *bench) (_ []result, err error) {
 		return nil, err
 	}
 
-	// For each address that it gives to a Service, kube-apiserver counts all others. That quadratic
-	// work slows whatever shares its cores, and lasts for minutes, in which the speed of a machine
-	// changes. So both sizes must run at the same time.
+	// Run both sizes at the same time. Whenever kube-apiserver allocates a Service address, it counts
+	// all the others. This quadratic work slows down anything that shares its cores, and lasts for
+	// minutes, long enough for the machine's speed to drift.
 	if err := repeatDuring(large.createObjects, small.createObjects); err != nil {
 		return nil, err
 	}

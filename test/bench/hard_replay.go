@@ -14,8 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// newHardReplay is like newReplay, but has many large ConfigMaps, pods that are spread over nodes,
-// and Apps in many namespaces.
+// newHardReplay is like newReplay, but serves many large ConfigMaps, pods spread across nodes, and
+// Apps in many namespaces.
 func newHardReplay(c *cluster) (*replay, error) {
 	r, err := newReplay(c)
 	if err != nil {
@@ -32,8 +32,8 @@ func newHardReplay(c *cluster) (*replay, error) {
 	return r, errors.Join(r.setDashboards(), r.setPodsOnNodes(realPods.Items), r.setTenants(realApps.Items))
 }
 
-// newMarkedReplay has only pods. The first ones are on one node, and the last of those are also the
-// first that have the label workload.Marked.
+// newMarkedReplay returns a replay of pods only. A long run of them is on one node, and another
+// carries the workload.Marked label, but the two runs barely overlap.
 func newMarkedReplay(c *cluster) (*replay, error) {
 	const podsOnNode, markedPods = 2700, 1500
 	const firstMarked = podsOnNode - workload.MarkedOnNode

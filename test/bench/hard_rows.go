@@ -5,8 +5,7 @@ package main
 
 import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
-// fewerCollections is the setting of Go's garbage collector that "Tuning" in docs/production.md
-// suggests.
+// fewerCollections is the garbage collector setting suggested by "Tuning" in docs/production.md.
 const fewerCollections = "GOGC=400"
 
 var (
@@ -15,7 +14,7 @@ var (
 	collectsLess = &remedy{title: fewerCollections, env: []string{fewerCollections}}
 )
 
-// hardTable has the uses of the cache that differ most from controller-runtime's cost.
+// hardTable covers the uses of the cache whose cost differs most from controller-runtime's.
 var hardTable = replayedTable{
 	newReplay: newHardReplay,
 	units:     []probe.Unit{probe.Heap, probe.Call, probe.Allocated},
@@ -31,7 +30,7 @@ var hardTable = replayedTable{
 	},
 }
 
-// lateHandlerTable has the price of packed CRDs.
+// lateHandlerTable shows the cost of packing CRDs.
 var lateHandlerTable = replayedTable{
 	newReplay: newCRDReplay,
 	units:     hardTable.units,
@@ -40,7 +39,8 @@ var lateHandlerTable = replayedTable{
 	},
 }
 
-// fieldAndLabelTable has a List in which each of two indexes finds many pods, but both find few.
+// fieldAndLabelTable covers a List in which each of two indexes matches many pods, but few pods
+// match both.
 var fieldAndLabelTable = replayedTable{
 	newReplay: newMarkedReplay,
 	units:     hardTable.units,

@@ -13,15 +13,15 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// style is a way in which the operator writes.
+// style is a strategy that the operator uses for its writes.
 type style struct {
 	name string
-	// wasteful styles send writes that change nothing. They also run with SkipUnchangedWrites.
+	// wasteful styles send no-op writes, and so are also measured with SkipUnchangedWrites.
 	wasteful bool
 }
 
-// wastefulShare divides the resources for wasteful styles, which would keep the server busy for
-// minutes.
+// wastefulShare divides the number of resources for wasteful styles, which would otherwise keep the
+// server busy for minutes.
 const wastefulShare = 3
 
 var (
@@ -94,8 +94,8 @@ func (s style) measureWasteful(b *bench) ([]result, error) {
 	), nil
 }
 
-// run measures all phases of the operators in one cluster. The objects of the last one stay for
-// the restarts.
+// run measures every phase of the operators in one cluster. The restarts all use the objects that
+// the last operator created.
 func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
 	for _, o := range operators {
 		if err := s.prepare(b, apps, o); err != nil {
@@ -111,7 +111,8 @@ func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
 	return restartInTurns(rounds, operators...)
 }
 
-// restartOnly measures restarts with more arguments, in a cluster whose objects exist already.
+// restartOnly measures restarts with additional arguments, in a cluster whose objects already
+// exist.
 func (s style) restartOnly(b *bench, apps, rounds int, args []string, operators ...*operator) error {
 	for _, o := range operators {
 		if err := s.prepare(b, apps, o); err != nil {
@@ -129,7 +130,7 @@ func (s style) restartOnly(b *bench, apps, rounds int, args []string, operators 
 	return nil
 }
 
-// prepare builds an operator, and gives it a cluster with the given number of Apps.
+// prepare builds an operator and assigns it a cluster with the given number of Apps.
 func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	if o.cluster, err = b.cluster(apps); err != nil {
 		return err
@@ -159,7 +160,7 @@ func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	return err
 }
 
-// createObjects measures a start at which no owned object exists.
+// createObjects measures a first start, when no owned objects exist yet.
 func (o *operator) createObjects() error {
 	if err := o.cluster.reset(); err != nil {
 		return err
@@ -178,7 +179,7 @@ func (o *operator) createAndRestart(churn bool) error {
 	return o.start("restart", &o.restart, churn)
 }
 
-// restartInTurns restarts each operator once in a round. The last round has churn.
+// restartInTurns restarts each operator once per round, and adds churn in the last round.
 func restartInTurns(rounds int, operators ...*operator) error {
 	for round := range rounds {
 		for _, o := range operators {
@@ -190,7 +191,7 @@ func restartInTurns(rounds int, operators ...*operator) error {
 	return nil
 }
 
-// churnShare says that one in so many Apps changes in churn.
+// During churn, one in every churnShare Apps changes.
 const churnShare = 5
 
 // start runs the operator until it has reconciled all Apps, and appends the cost to startCost.

@@ -10,7 +10,7 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// leastPairs is how often both libraries run for a CPU time that the README shows.
+// leastPairs is how many times each library runs for a CPU time that appears in the README.
 const leastPairs = 5
 
 // pairs is the range of the ratio over alternating pairs of runs.
@@ -20,8 +20,8 @@ type pairs struct {
 	Highest float64 `json:"highest"`
 }
 
-// pairsOf compares the CPU times of each round. It returns the zero value for other units, and
-// unless both sides have the same number of runs, at least leastPairs.
+// pairsOf compares the CPU times round by round. It returns the zero value for other units, or if
+// the two sides have different numbers of runs or fewer than leastPairs.
 func pairsOf(u probe.Unit, ours, theirs samples) pairs {
 	if u != probe.CPU || len(ours) < leastPairs || len(ours) != len(theirs) {
 		return pairs{}

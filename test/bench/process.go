@@ -32,7 +32,7 @@ func (p process) report() (figures probe.Figures, err error) {
 	return figures, nil
 }
 
-// logTail is how many bytes of a program's log an error shows.
+// logTail is how many bytes from the end of a program's log are included in an error.
 const logTail = 2000
 
 // run starts a program with the cluster's kubeconfig, calls use, and waits for the program to

@@ -3,7 +3,7 @@
 
 package main
 
-// A program is one build and configuration of a program in the directory programs, with its
+// A program is one build and configuration of a command in the programs directory, along with its
 // measurements.
 type program struct {
 	name      string // build tags may follow, as in "bundle,slim"
@@ -12,7 +12,7 @@ type program struct {
 	runs      samples
 }
 
-// runInTurns runs each program once in a round, for up to three rounds.
+// runInTurns runs each program once per round, for up to three rounds.
 func runInTurns(b *bench, c *cluster, programs ...*program) error {
 	for range min(b.rounds, 3) {
 		for _, p := range programs {

@@ -9,15 +9,15 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// fewResources is the size of an operator in a small cluster.
+// fewResources is the number of resources in the small cluster.
 const fewResources = 50
 
 func kubebuilderProject(lib library) *operator { return &operator{lib: lib, tags: ",project"} }
 
 func newProject() *operator { return &operator{lib: native, tags: ",project,slim"} }
 
-// withoutDisableFor is the client.CacheOptions, as JSON, with which a new project caches all
-// Secrets. Removing DisableFor is what docs/cache.md tells users to do.
+// withoutDisableFor is the client.CacheOptions, as JSON, that make a new project cache all Secrets.
+// It removes DisableFor, as docs/cache.md tells users to do.
 const withoutDisableFor = `{"DisableFor": null}`
 
 // cachedSecretsRestart names the results in which both libraries cache Secrets.
@@ -74,9 +74,10 @@ func (p projects) results() []result {
 	)
 }
 
-// runRound measures each project once. The migrated project restarts on the objects from
-// controller-runtime. The new one needs its own, because labels and field managers differ.
-// It then restarts on them with cached Secrets, and with fewer garbage collections.
+// runRound measures each project once. The migrated project restarts on the objects that
+// controller-runtime created, but the new project must create its own, because its labels and field
+// managers differ. Its variants with cached Secrets and fewer garbage collections then restart on
+// those.
 func (p projects) runRound(churn bool) error {
 	if err := p.theirs.createAndRestart(churn); err != nil {
 		return err
@@ -97,7 +98,7 @@ func (p projects) runRound(churn bool) error {
 func measureSmallCluster(b *bench) ([]result, error) {
 	p, rounds := newProjects(), min(b.rounds, 3)
 
-	// This run is not reported. It creates the children for the restarts that follow.
+	// This run isn't reported. It only creates the children for the restarts that follow.
 	err := comparesFirst.restartOnly(b, fewResources, 1, nil, &operator{lib: compat})
 	if err != nil {
 		return nil, err

@@ -30,8 +30,8 @@ const (
 	podOwners = 50
 )
 
-// replay serves copies of a real server's objects. A real server could not send events as quickly
-// as a cache takes them.
+// replay serves copies of a real server's objects. It is needed because a real server cannot send
+// events as fast as a cache consumes them.
 type replay struct {
 	lists       map[string][]byte // by resource
 	listsByPath map[string][]byte // for single namespaces; these take precedence
@@ -107,7 +107,7 @@ func builtInLists(pods []corev1.Pod, node corev1.Node) map[string]runtime.Object
 	}
 }
 
-// copiesOf returns replayedPods pods like the given ones.
+// copiesOf returns replayedPods pods modelled on the given ones.
 func copiesOf(pods []corev1.Pod) (copies []corev1.Pod) {
 	for i := range replayedPods {
 		pod := pods[i%len(pods)].DeepCopy()
@@ -122,7 +122,7 @@ func copiesOf(pods []corev1.Pod) (copies []corev1.Pod) {
 	return copies
 }
 
-// burstOf returns a watch in which the status of one pod after the other changes.
+// burstOf returns a watch stream that changes the status of each pod in turn.
 func burstOf(pods []corev1.Pod) ([]byte, error) {
 	var events bytes.Buffer
 	frames := protobuf.StreamSerializer.NewFrameWriter(&events)
@@ -185,8 +185,8 @@ func newNode() *corev1.Node {
 	return node
 }
 
-// ServeHTTP answers lists, watches and the request that starts a burst. It ignores write errors:
-// they mean that the measured program has ended, which is reported elsewhere.
+// ServeHTTP answers lists, watches and the request that starts a burst. It ignores write errors,
+// because they only mean that the measured program has exited, which is reported elsewhere.
 func (r *replay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	name, query := path.Base(req.URL.Path), req.URL.Query()
 	list, contentType := r.listFor(req)
@@ -209,7 +209,7 @@ func (r *replay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// listFor returns the list that a request names, and the content type of that list and its watch.
+// listFor returns the list that req asks for, and the content type for that list and its watch.
 func (r *replay) listFor(req *http.Request) (list []byte, contentType string) {
 	name := path.Base(req.URL.Path)
 	wantsProtobuf := strings.HasPrefix(req.Header.Get("Accept"), runtime.ContentTypeProtobuf)
@@ -232,7 +232,7 @@ func (r *replay) listAt(requestPath string) []byte {
 	return r.lists[path.Base(requestPath)]
 }
 
-// serveWatch keeps a watch open, and sends the events each time that they are released.
+// serveWatch keeps a watch open, and sends the events whenever they are released.
 func serveWatch(w http.ResponseWriter, req *http.Request, release <-chan struct{}, events []byte) {
 	for {
 		_ = http.NewResponseController(w).Flush()

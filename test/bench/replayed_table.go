@@ -26,7 +26,7 @@ type replayedCase struct {
 	remedy       *remedy // adds a second line, if it is set
 }
 
-// A remedy is a setting with which Wherry runs once more. controller-runtime keeps its defaults.
+// A remedy is a setting for an additional run of Wherry. controller-runtime keeps its defaults.
 type remedy struct {
 	title     string
 	args, env []string
@@ -55,8 +55,8 @@ func (t replayedTable) measure(b *bench) (results []result, err error) {
 	return slices.DeleteFunc(results, func(r result) bool { return !slices.Contains(t.units, r.Unit) }), nil
 }
 
-// measure runs Wherry, controller-runtime and the remedy in turns. Both of Wherry's lines are
-// compared with the same runs of controller-runtime.
+// measure alternates between Wherry, controller-runtime and the remedy, and compares both of
+// Wherry's lines with the same controller-runtime runs.
 func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result, error) {
 	args := []string{"-server", server, "-case", line.flag}
 	ours, theirs := &program{name: "busy", lib: compat, args: args}, &program{name: "busy", lib: upstream, args: args}

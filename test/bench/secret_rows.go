@@ -52,7 +52,7 @@ func measureSecrets(b *bench) (results []result, err error) {
 	return results, nil
 }
 
-// createAppliedSecrets works in batches, because each call of forEach has a time limit.
+// createAppliedSecrets works in batches, because each forEach call has a timeout.
 func (c *cluster) createAppliedSecrets() error {
 	const batchSize = 500
 	for first := 0; first < appliedSecrets; first += batchSize {
@@ -66,7 +66,8 @@ func (c *cluster) createAppliedSecrets() error {
 	return nil
 }
 
-// appliedSecret returns a Secret with a copy of its data in the annotation of kubectl apply.
+// appliedSecret returns a Secret with a copy of its data in an annotation, as kubectl apply would
+// leave it.
 func appliedSecret(i int) *corev1.Secret {
 	text := strings.Repeat("x", secretBytes)
 	return &corev1.Secret{

@@ -5,8 +5,8 @@ package main
 
 import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
-// measureService compares a program that has a cached client and no manager, with Wherry's import
-// paths and on compat.
+// measureService measures a program with a cached client and no manager, built both with Wherry's
+// import paths and on compat.
 func measureService(b *bench) ([]result, error) {
 	c, err := b.cluster(b.resources)
 	if err != nil {
@@ -26,8 +26,8 @@ func measureService(b *bench) ([]result, error) {
 	), nil
 }
 
-// serviceOn returns the size and the heap of the service. One run is enough, because neither
-// depends on timing.
+// serviceOn returns the service's binary size and heap. One run is enough, because neither depends
+// on timing.
 func (b *bench) serviceOn(c *cluster, lib library) (samples, error) {
 	size, err := b.size("service", lib)
 	if err != nil {

@@ -14,14 +14,14 @@ import (
 
 var processorName = regexp.MustCompile(`(?m)^model name\s*: (.+)$`)
 
-// currentSetup names the version of Go and this machine. Under go run, the measured programs are
-// built with the same Go as the benchmark.
+// currentSetup describes the Go version and this machine. Under go run, the measured programs are
+// built with the same Go version as the benchmark.
 func currentSetup() string {
 	cpuinfo, _ := os.ReadFile("/proc/cpuinfo") // without it, the processor has no name
 	return describeSetup(runtime.Version(), runtime.GOMAXPROCS(0), string(cpuinfo))
 }
 
-// describeSetup returns a text such as "Go 1.27.1 on 2 cores (Some CPU)".
+// describeSetup returns a description such as "Go 1.27.1 on 2 cores (Some CPU)".
 func describeSetup(goVersion string, cores int, cpuinfo string) string {
 	text := fmt.Sprintf("Go %s on %d cores", strings.TrimPrefix(goVersion, "go"), cores)
 	if name := processorName.FindStringSubmatch(cpuinfo); name != nil {
@@ -30,7 +30,7 @@ func describeSetup(goVersion string, cores int, cpuinfo string) string {
 	return text
 }
 
-// measuredWith returns a paragraph that names each setup of the results, if they record any.
+// measuredWith returns a paragraph that lists the setups recorded in results, if any.
 func measuredWith(results []result) string {
 	var setups []string
 	for _, r := range results {

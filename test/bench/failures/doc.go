@@ -6,7 +6,7 @@
 //
 // # One case
 //
-// Each case is a script, which is generated from a seed (generator_test.go). A script has
+// Each case is a script generated from a seed (generator_test.go). A script consists of
 //
 //   - the features of the server and the settings of the client,
 //   - a workload: a small program that uses the cache, the client, leader election, events,
@@ -22,33 +22,33 @@
 //
 // # The verdict
 //
-// There are no recorded results: controller-runtime's run is the expected result. A workload
-// asserts nothing. It records when it reaches each of its goals, such as "is elected", and
+// There are no golden results: controller-runtime's run is the baseline. Instead of making
+// assertions, a workload records when it reaches each of its goals, such as "is elected", and
 // judge_test.go compares the two runs. A seed fails if Wherry
 //
 //   - reaches a goal more than a second later, or never,
-//   - ends while controller-runtime goes on with a valid lease, or
-//   - sends more than twice the requests. The small live reads of its cache do not count, nor does
-//     what it sends while controller-runtime is stuck in a request without a time limit.
+//   - exits while controller-runtime carries on with a valid lease, or
+//   - sends more than twice as many requests, not counting its cache's small live reads or anything
+//     that it sends while controller-runtime is stuck in a request without a timeout.
 //
-// Both libraries wait for random times. So a script that shows a difference is repeated with other
-// jitter, and the difference counts only if Wherry's best run is worse than controller-runtime's
-// worst. In similar scripts it must seldom be the other way round and, unless it is an early end,
-// show in a quarter of them. -v lists the other differences as bad luck.
+// Because both libraries wait for random intervals, a script that shows a difference is rerun with
+// different jitter. The difference counts only if Wherry's best run is worse than
+// controller-runtime's worst. It must also seldom be reversed in similar scripts and, unless it is
+// an early exit, must appear in a quarter of them. -v lists the remaining differences as bad luck.
 //
 // # Where the libraries are treated differently
 //
-// A live read is a request with which Wherry's cache checks an object on the server. Live reads
-// meet the same faults as other requests, with two exceptions:
+// A live read is a request that Wherry's cache sends to check an object on the server. Live reads
+// are subject to the same faults as other requests, with two exceptions:
 //
-//   - After a write with an unknown outcome, they succeed. Wherry then cannot know whether the
-//     cache has that write, so a read of the object would fail while the server does.
-//     controller-runtime returns its cached object, which may be outdated.
+//   - They succeed after a write with an unknown outcome. Wherry can't tell whether the cache
+//     reflects that write, so reads of the object would otherwise fail for as long as the server
+//     does, whereas controller-runtime returns its cached, possibly stale object.
 //   - They do not restart the server, because only one library's server would restart. Their
 //     connection is reset instead.
 //
-// controller-runtime's cache gets an HTTP client whose Timeout spares open watches, as Wherry's
-// does. Without that it would be quicker in one case: it would cut a watch that hangs.
+// controller-runtime's cache is given an HTTP client whose Timeout spares open watches, like
+// Wherry's. Otherwise it would recover faster in one case, by cutting off a watch that hangs.
 //
 // # Repeating a failure
 //
@@ -62,9 +62,9 @@
 //
 // # Adding a workload
 //
-// Implement the interface workload, as election_test.go does. Add a workloadKind for it to
+// Implement the workload interface, as election_test.go does. Then add a workloadKind for it to
 // workloads, and its number of goals to goalsWithoutFaults.
 //
-// A change to the generator changes what each seed means. So a bug that a seed finds needs a test
-// of its own, next to the code.
+// Changing the generator changes what every seed means, so when a seed finds a bug, add a dedicated
+// test next to the code.
 package failures

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command livelists prints how long an operator takes for 100 owners with a Secret child, on a stock
-// kube-apiserver. See "Live lists" in test/bench/README.md. Run it in test/bench.
+// Command livelists prints how long an operator takes to reconcile 100 owners with one Secret child
+// each, on a stock kube-apiserver. See "Live lists" in test/bench/README.md. Run it in test/bench:
 //
 //	go run ./livelists KUBE-APISERVER ETCD
 package main
@@ -103,7 +103,7 @@ func stockEnvironment(apiServer, etcd string) *envtest.Environment {
 	return env
 }
 
-// checkVersion prints the version of a binary. It rejects an old one, with which a list may not
+// checkVersion prints the version of a binary. It rejects old versions, in which a list may not
 // wait at all.
 func checkVersion(ctx context.Context, binary, minimum string) error {
 	out, err := exec.CommandContext(ctx, binary, "--version").Output()
@@ -121,7 +121,7 @@ func checkVersion(ctx context.Context, binary, minimum string) error {
 	return nil
 }
 
-// printRow creates the owners, and starts the operator twice.
+// printRow creates the owners, and times the operator's first start and a restart.
 func printRow(ctx context.Context, config *rest.Config, namespace string, o operator) error {
 	c, err := client.New(config, client.Options{Scheme: workload.Scheme()})
 	if err != nil {

@@ -33,8 +33,8 @@ type operator struct {
 	sync          func(context.Context, client.Client, *workload.App) error
 }
 
-// measure returns the time from the creation of a manager until it has reconciled each owner. The
-// first error ends the run.
+// measure returns the time from creating a manager until it has reconciled every owner. The first
+// error ends the run.
 func (o operator) measure(ctx context.Context, config *rest.Config, namespace string) (took time.Duration, err error) {
 	options := o.managerOptions(namespace)
 	began := time.Now()

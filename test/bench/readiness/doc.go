@@ -4,7 +4,7 @@
 // Package readiness tests that keep.Ready agrees with kstatus, the readiness library of Flux and
 // kpt. It is in this module so that Wherry's users do not depend on kstatus.
 //
-// One case is a kind of workload with a list of patches, each with the status that both libraries
-// must report. Add cases to the table of TestKstatusAgrees, and repeat one with
-// -run KstatusAgrees/KIND.
+// Each case is a kind of workload plus a list of patches, each with the status that both libraries
+// must report. Add cases to the table in TestKstatusAgrees, and rerun one with -run
+// KstatusAgrees/KIND.
 package readiness

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package crds generates CustomResourceDefinitions of mixed sizes from Kubernetes' Go types. It is
-// not a part of package workload, because it would link every API group into the measured programs.
+// separate from package workload to avoid linking every API group into the measured programs.
 package crds
 
 import (
@@ -21,12 +21,12 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// domains end the names of the CRDs' API groups. With four, there are about 300 CRDs, as in a
+// domains are the suffixes of the CRDs' API groups. Four of them yield about 300 CRDs, as in a
 // cluster with a few large operators.
 var domains = []string{"a.example.com", "b.example.com", "c.example.com", "d.example.com"}
 
-// All returns a CRD in each domain for each of Kubernetes' own kinds in the version v1, with the
-// fields and the descriptions of that kind. Each call returns the same CRDs in the same order.
+// All returns one CRD per domain for each built-in v1 kind, with that kind's fields and
+// descriptions. Every call returns the same CRDs in the same order.
 func All() []*apiextensionsv1.CustomResourceDefinition {
 	types := clientgoscheme.Scheme.AllKnownTypes()
 	kinds := slices.SortedFunc(maps.Keys(types), func(a, b schema.GroupVersionKind) int {
@@ -65,10 +65,10 @@ func newCRD(group, kind string, root apiextensionsv1.JSONSchemaProps) *apiextens
 	}
 }
 
-// A describer writes the schema of one CRD. Many kinds contain the same Go types, and the cache
-// compresses what the objects of a kind have in common. So that the CRDs are not more alike than
-// those of different projects, each describer writes descriptions in its own shuffled alphabet.
-// That keeps their length, and the repetitions within one CRD.
+// A describer writes the schema of one CRD. Many kinds embed the same Go types, and the cache
+// compresses whatever the objects of a kind have in common, so these CRDs would compress better
+// than those of unrelated projects. To prevent that, each describer writes descriptions in its own
+// shuffled alphabet, which preserves their length and the repetition within a CRD.
 type describer struct {
 	alphabet []int // the replacement of each lower-case letter, counted from a
 }

@@ -19,7 +19,7 @@ var intOrString = apiextensionsv1.JSONSchemaProps{
 	AnyOf:        []apiextensionsv1.JSONSchemaProps{{Type: "integer"}, {Type: "string"}},
 }
 
-// fixedSchemas has the types whose schema does not follow from their Go fields.
+// fixedSchemas covers the types whose schema can't be derived from their Go fields.
 var fixedSchemas = map[reflect.Type]apiextensionsv1.JSONSchemaProps{
 	reflect.TypeFor[metav1.ObjectMeta]():    {Type: "object"},
 	reflect.TypeFor[metav1.Time]():          {Type: "string", Format: "date-time"},
@@ -79,7 +79,7 @@ func (d describer) addFields(object *apiextensionsv1.JSONSchemaProps, t reflect.
 	}
 }
 
-// descriptionsOf returns the doc comments of a struct's fields, by their names in JSON.
+// descriptionsOf returns the doc comments of a struct's fields, keyed by JSON name.
 func descriptionsOf(t reflect.Type) map[string]string {
 	documented, ok := reflect.Zero(t).Interface().(interface{ SwaggerDoc() map[string]string })
 	if !ok {

@@ -15,10 +15,10 @@ import (
 	"time"
 )
 
-// A Unit says what a figure measures. It is the heading of a column.
+// A Unit identifies what a figure measures, and serves as its column heading.
 type Unit string
 
-// The units. Times of calls are CPU time of the process, with garbage collection.
+// The units. Call times are the process's CPU time, including garbage collection.
 const (
 	Heap      Unit = "live heap, MB"
 	Peak      Unit = "peak memory, MB"
@@ -39,7 +39,7 @@ const (
 	Reconciles   Unit = "reconciles"
 )
 
-// Units has all units, in the order of columns.
+// Units lists all units in column order.
 var Units = []Unit{
 	Heap, Peak, AllAllocated, CPU, ServerCPU, Requests, Reconciles,
 	PerObject, Fill, Get, List, ByLabel, Size, Start, Call, Allocated,
@@ -82,7 +82,7 @@ func Cost(n int, do func(i int) error) (Figures, error) {
 	return Figures{Call: cpu, Allocated: bytesPerCall / 1e3}, err
 }
 
-// LiveHeap collects the garbage, and returns the bytes that remain.
+// LiveHeap runs the garbage collector and returns the number of heap bytes still in use.
 func LiveHeap() float64 {
 	var m runtime.MemStats
 	runtime.GC()
@@ -91,8 +91,8 @@ func LiveHeap() float64 {
 	return float64(m.HeapAlloc)
 }
 
-// PeakMemory returns the most bytes that were resident. The value of getrusage(2) would include
-// the parent's memory before the exec.
+// PeakMemory returns the peak resident set size in bytes. It avoids getrusage(2), whose value would
+// include the parent's memory from before the exec.
 func PeakMemory() (float64, error) {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -104,8 +104,8 @@ func PeakMemory() (float64, error) {
 	return kB * 1024, err
 }
 
-// Setter returns a function for flag.Func that sets options from JSON. So one source can use
-// options that only one library has.
+// Setter returns a flag.Func callback that decodes JSON into options. This lets a program that
+// compiles against both libraries set options that exist in only one.
 func Setter[T any](options *T) func(string) error {
 	return func(text string) error {
 		d := json.NewDecoder(strings.NewReader(text))

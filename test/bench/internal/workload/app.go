@@ -19,10 +19,10 @@ import (
 // GroupVersion is the API group and version of App.
 var GroupVersion = schema.GroupVersion{Group: "bench.example.com", Version: "v1"}
 
-// Instance is the label with the name of the App that an object belongs to.
+// Instance is the label that names the App an object belongs to.
 const Instance = "app.kubernetes.io/instance"
 
-// Template is the label with the name of the template from which an App was generated.
+// Template is the label that names the template an App was generated from.
 const Template = "app.kubernetes.io/name"
 
 // Scheme returns a scheme with all kinds of the workload.
@@ -35,7 +35,7 @@ func Scheme() *runtime.Scheme {
 	return s
 }
 
-// An App owns a Deployment, a Service and a ConfigMap, and uses a Secret. All have its name.
+// An App owns a Deployment, a Service and a ConfigMap, and uses a Secret, all named after it.
 type App struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -50,14 +50,14 @@ func UnstructuredApp() *unstructured.Unstructured {
 	return app
 }
 
-// AppSpec is what the user wants.
+// AppSpec is the desired state of an App.
 type AppSpec struct {
 	Replicas int32             `json:"replicas"`
 	Config   map[string]string `json:"config"`
 	Pod      corev1.PodSpec    `json:"pod"`
 }
 
-// AppStatus is what the operator has seen.
+// AppStatus is the observed state of an App.
 type AppStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration"`
 	ReadyPods          int32              `json:"readyPods"`

@@ -10,6 +10,6 @@ const (
 	Bundle = "bundle"
 	// BundleCopy is the name of each copy.
 	BundleCopy = "trusted-certificates"
-	// WantsBundle is the label of the namespaces that get a copy.
+	// WantsBundle labels the namespaces that should receive a copy.
 	WantsBundle = "bench.example.com/wants-bundle"
 )

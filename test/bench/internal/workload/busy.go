@@ -8,13 +8,13 @@ const (
 	// Burst is the number of pod events that a request to BurstPath releases.
 	Burst     = 6000
 	BurstPath = "/burst"
-	// AppBurst is the number of events in a burst of Apps, which take longer.
+	// AppBurst is the number of events in a burst of Apps, whose events take longer to handle.
 	AppBurst = 1500
-	// LastOwner is the ReplicaSet of the last pod in the burst, and of no other. In a burst of Apps,
-	// it is the name of the last App.
+	// LastOwner is the ReplicaSet that owns only the last pod in the burst. In a burst of Apps, it is
+	// the name of the last App.
 	LastOwner = "last"
-	// Group is a label that ten pods share. Its values are numbers.
+	// Group is a label with numeric values, each shared by ten pods.
 	Group = "group"
-	// Large is the name of the large ConfigMap, in the namespace default.
+	// Large is the name of the large ConfigMap in the default namespace.
 	Large = "large"
 )

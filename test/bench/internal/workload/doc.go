@@ -1,6 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package workload has the custom resource of the benchmark's operator, and generates the objects
-// of its cluster.
+// Package workload defines the custom resource for the benchmark's operator, and generates the
+// objects in its cluster.
 package workload

@@ -16,7 +16,7 @@ import (
 const (
 	// Dashboards is the number of large ConfigMaps.
 	Dashboards = 300
-	// Tenants is the number of namespaces that the cache watches one by one.
+	// Tenants is the number of namespaces that the cache watches individually.
 	Tenants = 60
 	// AppsPerTenant is the number of Apps in each of those namespaces.
 	AppsPerTenant = 20
@@ -26,7 +26,7 @@ const (
 	MarkedOnNode = 10
 )
 
-// Marked is a label that many pods have, but few on node 0.
+// Marked is a label that many pods carry, though only a few of those are on node 0.
 const Marked = "marked"
 
 // dashboardSize is the length of a dashboard's text.
@@ -38,11 +38,11 @@ func TenantName(i int) string { return fmt.Sprint("tenant-", i) }
 // NodeName returns the name of node i.
 func NodeName(i int) string { return fmt.Sprint("node-", i) }
 
-// DashboardName returns the name of large ConfigMap i, in the namespace default.
+// DashboardName returns the name of large ConfigMap i in the default namespace.
 func DashboardName(i int) string { return fmt.Sprint("dashboard-", i) }
 
-// NewDashboard returns large ConfigMap i. Its text has random parts, so that it does not compress
-// to almost nothing.
+// NewDashboard returns large ConfigMap i. Its text is partly random, so that it doesn't compress to
+// almost nothing.
 func NewDashboard(i int) *corev1.ConfigMap {
 	const panel = `{"title": "panel %d", "query": "sum(rate(requests_%x[5m]))", "width": %d},` + "\n"
 

@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// NewSecrets returns the Secret of App i. Every tenth App has a large one too that nobody reads,
-// like that of a Helm release.
+// NewSecrets returns the Secrets of App i. Besides its own, every tenth App has a large Secret that
+// nobody reads, like a Helm release's.
 func NewSecrets(i int) []*corev1.Secret {
 	app, r := NewApp(i), newRandom(secretStream, i)
 	secret := func(name, key string, size int) *corev1.Secret {
@@ -31,7 +31,8 @@ func NewSecrets(i int) []*corev1.Secret {
 	return all
 }
 
-// NewPods returns the pods of App i, with what Kubernetes' controllers and a kubelet add.
+// NewPods returns the pods of App i, including the fields that Kubernetes' controllers and a
+// kubelet would add.
 func NewPods(i int) []*corev1.Pod {
 	app, r := NewApp(i), newRandom(podStream, i)
 	hash := r.hex(10)
@@ -52,7 +53,7 @@ func NewPods(i int) []*corev1.Pod {
 	return pods
 }
 
-// markRunning gives a pod a node, and the status that a kubelet reports for a healthy pod.
+// markRunning assigns pod to a node and sets the status that a kubelet reports for a healthy pod.
 func markRunning(pod *corev1.Pod, r random) {
 	node := 1 + r.IntN(200)
 	started := metav1.Unix(1_700_000_000+r.Int64N(10_000_000), 0) // within about four months

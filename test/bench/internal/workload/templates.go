@@ -27,8 +27,8 @@ var words = strings.Fields(`access audit backend batch broker bucket buffer cach
 // appsPerNamespace is the number of Apps of one team.
 const appsPerNamespace = 30
 
-// random is a seeded source, so that each run of the benchmark gets the same objects. Adding or
-// reordering a choice changes those objects.
+// random is a seeded source, so that every run of the benchmark generates the same objects. Adding
+// or reordering a random choice changes those objects.
 type random struct{ *rand.Rand }
 
 // The streams of random numbers.
@@ -61,15 +61,15 @@ func (r random) hex(n int) string {
 	return string(b)
 }
 
-// generator builds one App. Apps of a template resemble each other without being equal, as in a
-// real cluster. That matters for how well the cache can compress them.
+// generator builds one App. As in a real cluster, Apps from the same template are similar but not
+// identical, which affects how well the cache can compress them.
 type generator struct {
 	name        string
 	perTemplate random // makes the same choices for all Apps of a template
 	perApp      random // makes different choices for each App
 }
 
-// NewApp returns the App with the number i.
+// NewApp returns App number i.
 func NewApp(i int) *App {
 	template := templates[i%len(templates)]
 	g := generator{
@@ -101,7 +101,7 @@ func NewApp(i int) *App {
 	}
 }
 
-// value returns a setting. Half of them differ between the Apps of a template.
+// value returns a configuration value. Half of the values vary between the Apps of a template.
 func (g generator) value() string {
 	switch g.perTemplate.IntN(6) {
 	case 0:
@@ -216,8 +216,8 @@ func (g generator) container(name string, variables int) corev1.Container {
 	return c
 }
 
-// probe sets every number that has a default. Otherwise, the operator's DeepDerivative would see
-// a difference between the zero and the server's default.
+// probe sets every numeric field that has a default, because the operator's DeepDerivative would
+// otherwise see the zero value as differing from the server's default.
 func (g generator) probe() *corev1.Probe {
 	return &corev1.Probe{
 		ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{

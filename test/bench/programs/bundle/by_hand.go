@@ -17,7 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// setUp registers a controller that reconciles the only App for each ConfigMap and namespace.
+// setUp registers a controller that maps every ConfigMap and namespace event to the single App.
 func (r *reconciler) setUp(mgr ctrl.Manager) error {
 	requests := []ctrl.Request{{NamespacedName: client.ObjectKeyFromObject(workload.NewApp(0))}}
 	toApp := handler.EnqueueRequestsFromMapFunc(func(context.Context, client.Object) []ctrl.Request { return requests })

@@ -57,8 +57,8 @@ func run() error {
 	return <-ended
 }
 
-// serve answers each line of standard input with a report. It needs no timeout, because the
-// benchmark has one.
+// serve answers each line of standard input with a report. It relies on the benchmark's timeout
+// instead of setting its own.
 func serve(p *progress) error {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -76,13 +76,14 @@ func serve(p *progress) error {
 	return lines.Err()
 }
 
-// reconciler copies the bundle of an App. The build tag slim selects its other methods.
+// reconciler copies an App's bundle. The slim build tag selects the implementation of its other
+// methods.
 type reconciler struct {
 	client.Client
 	progress progress
 }
 
-// inputsOf returns the bundle of an App, and the namespaces that get a copy.
+// inputsOf returns an App's bundle and the namespaces that should receive a copy.
 func (r *reconciler) inputsOf(ctx context.Context, app *workload.App) (*corev1.ConfigMap, []corev1.Namespace, error) {
 	bundle := &corev1.ConfigMap{}
 	if err := r.Get(ctx, client.ObjectKey{Namespace: app.Namespace, Name: workload.Bundle}, bundle); err != nil {

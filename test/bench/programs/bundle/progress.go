@@ -8,31 +8,31 @@ import (
 	"time"
 )
 
-// quietPeriod is how long no reconcile must run before the operator counts as idle.
+// quietPeriod is how long the operator must go without a reconcile to count as idle.
 const quietPeriod = 300 * time.Millisecond
 
-// progress records what the reconciles have done. They all have the same key, so they never overlap.
+// progress records what the reconciles have done. They never overlap, because they share one key.
 type progress struct {
 	mu     sync.Mutex
 	copied string    // the version that the last reconcile has copied; empty while one runs, or after an error
 	since  time.Time // when copied was set
 }
 
-// begin notes that a reconcile has begun.
+// begin records the start of a reconcile.
 func (p *progress) begin() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.copied = ""
 }
 
-// finish notes that all copies have this resourceVersion of the bundle.
+// finish records that all copies match this resourceVersion of the bundle.
 func (p *progress) finish(version string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.copied, p.since = version, time.Now()
 }
 
-// await returns when all copies have this resourceVersion of the bundle, and the operator is idle.
+// await blocks until all copies match this resourceVersion of the bundle and the operator is idle.
 func (p *progress) await(version string) {
 	for !p.restsAt(version) {
 		time.Sleep(quietPeriod)

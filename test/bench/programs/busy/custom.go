@@ -21,8 +21,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// measureAppEvents returns the cost of one event of an App, with a predicate that reads its status.
-// kind is an empty App, either typed or unstructured.
+// measureAppEvents returns the cost of one App event, with a predicate that reads the status. kind
+// is an empty App, either typed or unstructured.
 func measureAppEvents(ctx context.Context, mgr ctrl.Manager, server string, kind client.Object) (probe.Figures, error) {
 	statusChanged := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return readyPodsOf(e.ObjectOld) != readyPodsOf(e.ObjectNew)
@@ -37,7 +37,7 @@ func measureAppEvents(ctx context.Context, mgr ctrl.Manager, server string, kind
 	return measureBurst(w, server, workload.AppBurst)
 }
 
-// readyPodsOf reads the status of a typed or an unstructured App. The server sets it in each App.
+// readyPodsOf reads the status of a typed or unstructured App, which the server always sets.
 func readyPodsOf(obj client.Object) int64 {
 	if app, ok := obj.(*workload.App); ok {
 		return int64(app.Status.ReadyPods)
@@ -46,12 +46,12 @@ func readyPodsOf(obj client.Object) int64 {
 	return status["readyPods"].(int64)
 }
 
-// measureLateHandler returns the cost of adding a handler to a cache of CRDs that has synced, until
-// the handler has got each CRD.
+// measureLateHandler returns the cost of adding a handler to an already synced cache of CRDs and
+// delivering every CRD to it.
 func measureLateHandler(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
 	start(ctx, mgr)
 
-	// GetInformer waits for the sync, which must not count.
+	// Let GetInformer wait for the sync here, outside the measurement.
 	informer, err := mgr.GetCache().GetInformer(ctx, &apiextensionsv1.CustomResourceDefinition{})
 	if err != nil {
 		return nil, err

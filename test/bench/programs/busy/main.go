@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command busy repeats one read, or handles a burst of events, and reports the cost of one read
-// or event. It runs against the replay server of the benchmark.
+// Command busy repeats one read or handles a burst of events, and reports the cost per read or
+// event. It runs against the benchmark's replay server.
 package main
 
 import (
@@ -118,9 +118,9 @@ func start(ctx context.Context, mgr ctrl.Manager) {
 	<-mgr.Elected()
 }
 
-// measureEvents returns the cost of one pod event. It measures from the start of the burst until
-// the owner of its last pod is reconciled. The controller watches pods with Owns, or else with
-// watchPods.
+// measureEvents returns the cost of one pod event, measured from the start of the burst until the
+// owner of its last pod is reconciled. The controller watches pods with Owns if owns is set, and
+// with watchPods otherwise.
 func measureEvents(ctx context.Context, mgr ctrl.Manager, server string, owns bool) (probe.Figures, error) {
 	w := newWatcher()
 	builder := ctrl.NewControllerManagedBy(mgr).For(&appsv1.ReplicaSet{})
@@ -137,7 +137,7 @@ func measureEvents(ctx context.Context, mgr ctrl.Manager, server string, owns bo
 	return measureBurst(w, server, workload.Burst)
 }
 
-// measureBurst releases the server's events, and returns the cost of one.
+// measureBurst releases the server's events and returns the cost per event.
 func measureBurst(w *watcher, server string, events float64) (probe.Figures, error) {
 	figures, err := probe.Cost(1, func(int) error {
 		resp, err := http.Post(server+workload.BurstPath, "", nil)
@@ -153,8 +153,7 @@ func measureBurst(w *watcher, server string, events float64) (probe.Figures, err
 	return figures, err
 }
 
-// measureStart measures from the start of the manager until its first reconciles are over, for
-// each pod.
+// measureStart returns the cost per pod of starting the manager and running its initial reconciles.
 func measureStart(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
 	w := newWatcher()
 	builder := ctrl.NewControllerManagedBy(mgr).For(&appsv1.ReplicaSet{})

@@ -14,8 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// measureFirstMarkedList returns the cost of the first List by a field and a label. It includes
-// building the index for the label.
+// measureFirstMarkedList returns the cost of the first List by a field and a label, which includes
+// building the label index.
 func measureFirstMarkedList(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
 	list, err := prepareMarkedList(ctx, mgr)
 	if err != nil {
@@ -24,8 +24,8 @@ func measureFirstMarkedList(ctx context.Context, mgr ctrl.Manager) (probe.Figure
 	return probe.Cost(1, list)
 }
 
-// measureOccasionalMarkedList returns the mean cost of that List after the first one, if a garbage
-// collection has freed the decoded pods before each call.
+// measureOccasionalMarkedList returns the mean cost of subsequent Lists by a field and a label,
+// when a garbage collection frees the decoded pods before each call.
 func measureOccasionalMarkedList(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
 	const calls = 10
 	list, err := prepareMarkedList(ctx, mgr)
@@ -49,7 +49,7 @@ func measureOccasionalMarkedList(ctx context.Context, mgr ctrl.Manager) (probe.F
 	return mean, nil
 }
 
-// prepareMarkedList fills the cache, and returns a List of the marked pods on node 0.
+// prepareMarkedList fills the cache and returns a function that lists the marked pods on node 0.
 func prepareMarkedList(ctx context.Context, mgr ctrl.Manager) (func(int) error, error) {
 	nodeOf := func(pod client.Object) []string { return []string{pod.(*corev1.Pod).Spec.NodeName} }
 	if err := mgr.GetFieldIndexer().IndexField(ctx, &corev1.Pod{}, "node", nodeOf); err != nil {
@@ -57,7 +57,7 @@ func prepareMarkedList(ctx context.Context, mgr ctrl.Manager) (func(int) error, 
 	}
 	start(ctx, mgr)
 
-	// GetInformer waits for the sync, which must not count.
+	// Let GetInformer wait for the sync here, outside the measurement.
 	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Pod{}); err != nil {
 		return nil, err
 	}

@@ -21,13 +21,13 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// warmUpReads is how often a read runs before it is measured.
+// warmUpReads is how many times a read runs before it is measured.
 const warmUpReads = 10
 
-// podsPerGroup is how many pods have the same value of the label workload.Group.
+// podsPerGroup is how many pods share each value of the workload.Group label.
 const podsPerGroup = 10
 
-// A readCase is a read, and how often to repeat it for a measurable CPU time.
+// A readCase is a read and the number of repetitions that makes its CPU time measurable.
 type readCase struct {
 	times int
 	do    func(i int) error
@@ -48,12 +48,13 @@ func measureReads(ctx context.Context, mgr ctrl.Manager, name string) (probe.Fig
 	return figures, errors.Join(err, readErr)
 }
 
-// measureFirstList returns the cost of listing the dashboards in a cache that has synced, but has
-// served no read. A List after a long pause also finds no decoded objects.
+// measureFirstList returns the cost of listing the dashboards from a cache that has synced but not
+// yet served a read. This also represents a List after a long pause, which likewise finds no
+// decoded objects.
 func measureFirstList(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
 	start(ctx, mgr)
 
-	// GetInformer waits for the sync, which must not count.
+	// Let GetInformer wait for the sync here, outside the measurement.
 	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.ConfigMap{}); err != nil {
 		return nil, err
 	}
@@ -131,7 +132,8 @@ func clientReads(ctx context.Context, c client.Client) (map[string]readCase, err
 	}, nil
 }
 
-// prepareLister returns a search for one group of pods, with client-go's lister on the informer.
+// prepareLister returns a read that finds one group of pods with a client-go lister on the
+// informer.
 func prepareLister(ctx context.Context, mgr ctrl.Manager) (readCase, error) {
 	informer, err := mgr.GetCache().GetInformer(ctx, &corev1.Pod{})
 	if err != nil {
@@ -153,7 +155,7 @@ func prepareLister(ctx context.Context, mgr ctrl.Manager) (readCase, error) {
 	}}, nil
 }
 
-// prepareTwoIndexes returns a List of the pending pod of each node in turn.
+// prepareTwoIndexes returns a read that lists the pending pod of each node in turn.
 func prepareTwoIndexes(ctx context.Context, mgr ctrl.Manager) (readCase, error) {
 	nodeOf := func(pod client.Object) []string { return []string{pod.(*corev1.Pod).Spec.NodeName} }
 	phaseOf := func(pod client.Object) []string { return []string{string(pod.(*corev1.Pod).Status.Phase)} }
@@ -169,7 +171,7 @@ func prepareTwoIndexes(ctx context.Context, mgr ctrl.Manager) (readCase, error) 
 	}}, err
 }
 
-// prepareScrape caches the Apps of all tenants, and returns a collection of all metrics.
+// prepareScrape caches the Apps of all tenants, and returns a read that gathers all metrics.
 func prepareScrape(ctx context.Context, mgr ctrl.Manager) (readCase, error) {
 	err := listExpecting(ctx, mgr.GetClient(), workload.Tenants*workload.AppsPerTenant, &workload.AppList{})
 
@@ -179,7 +181,7 @@ func prepareScrape(ctx context.Context, mgr ctrl.Manager) (readCase, error) {
 	}}, err
 }
 
-// listExpecting lists, and fails unless the result has the wanted number of items.
+// listExpecting calls List, and fails unless the result has want items.
 func listExpecting(ctx context.Context, c client.Client, want int, list client.ObjectList, opts ...client.ListOption) error {
 	if err := c.List(ctx, list, opts...); err != nil {
 		return err

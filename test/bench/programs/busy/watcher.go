@@ -19,10 +19,10 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// quietPeriod is how long no reconcile must run before the controller counts as idle.
+// quietPeriod is how long the controller must go without a reconcile to count as idle.
 const quietPeriod = 300 * time.Millisecond
 
-// watcher is a reconciler that does no work, and only signals that it was called.
+// watcher is a reconciler that does nothing but signal that it was called.
 type watcher struct {
 	lastOwnerReconciled chan struct{} // for the owner of the last pod in the burst
 	otherReconciled     chan struct{}
@@ -47,8 +47,8 @@ func (w *watcher) Reconcile(_ context.Context, req ctrl.Request) (ctrl.Result, e
 	return ctrl.Result{}, nil
 }
 
-// awaitIdle waits for the first reconcile, and then until none has run for quietPeriod. It needs
-// no timeout, because the benchmark has one.
+// awaitIdle waits for the first reconcile, and then until none has run for quietPeriod. It relies
+// on the benchmark's timeout instead of setting its own.
 func (w *watcher) awaitIdle() {
 	<-w.otherReconciled
 	for {

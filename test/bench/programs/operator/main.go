@@ -31,8 +31,8 @@ const (
 	fieldOwner = "app-operator"
 )
 
-// Files with build tags set these. The tag project adds what generated projects have, and slim
-// makes it one from wherry new.
+// Files with build tags override these. The "project" tag adds what every generated project
+// contains, and "slim" models a project from wherry new.
 var (
 	setUp     = setUpByHand            // registers the controller
 	configure = func(*ctrl.Options) {} // changes the manager's options
@@ -103,7 +103,7 @@ func setUpByHand(mgr ctrl.Manager, _ *reconciler, m *meter) error {
 		Complete(m)
 }
 
-// appOf maps a pod to the App in its label.
+// appOf maps a pod to the App that its label names.
 func appOf(_ context.Context, pod client.Object) []ctrl.Request {
 	name, ok := pod.GetLabels()[workload.Instance]
 	if !ok {

@@ -22,7 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// quietPeriod is how long no reconcile must run before the operator counts as idle.
+// quietPeriod is how long the operator must go without a reconcile to count as idle.
 const quietPeriod = 300 * time.Millisecond
 
 // meter wraps a reconciler, and measures the cost of the process in each phase. A phase ends
@@ -33,8 +33,8 @@ type meter struct {
 	reconciles atomic.Int64
 	profiles   string // the prefix of the profiles' paths, or empty
 	cpuProfile *os.File
-	// check fires when a phase may have ended. Polling would add CPU time for every second that a
-	// slow server takes.
+	// check fires when a phase may have ended. Polling instead would charge the operator CPU time for
+	// waiting on a slow server.
 	check *time.Timer
 
 	mu     sync.Mutex
@@ -83,8 +83,8 @@ func (m *meter) countRequests(next http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// awaitPhase returns when the given number of Apps are done and the operator is idle. Then the
-// next phase begins.
+// awaitPhase blocks until the given number of Apps are done and the operator is idle, which starts
+// the next phase.
 func (m *meter) awaitPhase(apps int) {
 	m.mu.Lock()
 	m.wanted = apps
@@ -108,8 +108,8 @@ func (m *meter) tryEndPhase() bool {
 	return true
 }
 
-// serve reads the number of Apps for each phase from standard input, and reports the cost of
-// that phase. It needs no timeout, because the benchmark has one.
+// serve reads the number of Apps for each phase from standard input, and reports the cost of that
+// phase. It relies on the benchmark's timeout instead of setting its own.
 func (m *meter) serve() error {
 	var cpuBefore time.Duration
 	var allocatedBefore uint64
@@ -137,7 +137,7 @@ func (m *meter) serve() error {
 			return err
 		}
 
-		// The cost of measuring does not count towards the next phase.
+		// Exclude the cost of measuring from the next phase.
 		cpuBefore = probe.CPUTime()
 		allocatedBefore = allocatedBytes()
 		if err := figures.Report(); err != nil {

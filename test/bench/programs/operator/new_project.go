@@ -27,9 +27,9 @@ import (
 	"github.com/wherry-dev/wherry/webhook/local"
 )
 
-// This build does the same work in the form of a project from wherry new, whatever the flag
-// -style says. Only its number of workers is that of the other builds, so that they can be
-// compared.
+// This build does the same work the way a project from wherry new would, regardless of the -style
+// flag. The only exception is the number of workers, which matches the other builds so that they
+// are comparable.
 func init() {
 	uncached = []client.Object{&corev1.Secret{}}
 	setUp = func(mgr ctrl.Manager, r *reconciler, m *meter) error {
@@ -48,7 +48,7 @@ func init() {
 var webhooks = flag.String("webhook-manifests", "",
 	"never set: the flag only keeps the code for webhooks in the binary")
 
-// linkWebhooks uses the packages that a new project has for its webhooks, so that they count
+// linkWebhooks references the packages that a new project uses for its webhooks, so that they count
 // towards the size of the binary.
 func linkWebhooks(mgr ctrl.Manager) error {
 	server, err := certs.NewServer(mgr.GetConfig(), webhook.Options{}, certs.Options{})

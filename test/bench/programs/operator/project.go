@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
 
-// The build tag project adds what a generated project has besides its reconciler: authentication
-// plugins, protected metrics, health probes and a webhook server.
+// The "project" build tag adds what a generated project contains besides its reconciler:
+// authentication plugins, protected metrics, health probes and a webhook server.
 func init() {
 	certDir := flag.String("metrics-cert-path", "", "the `DIRECTORY` with tls.crt and tls.key for the metrics server")
 	configure = func(o *ctrl.Options) {

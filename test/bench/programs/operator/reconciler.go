@@ -21,7 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// The styles in which operators write.
+// The write strategies that the operator supports.
 const (
 	comparesFirst  = "compares first" // assigns the pod template and patches the status only if they differ
 	createOrUpdate = "CreateOrUpdate" // always does both
@@ -54,8 +54,8 @@ func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{}, r.writeStatus(ctx, app)
 }
 
-// annotationsFor returns pod annotations with a hash of the Secret, so that a new password
-// causes a rollout.
+// annotationsFor returns pod annotations with a hash of the Secret, so that a new password triggers
+// a rollout.
 func annotationsFor(secret *corev1.Secret) map[string]string {
 	return map[string]string{"bench.example.com/secret": fmt.Sprintf("%x", sha256.Sum256(secret.Data["PASSWORD"]))}
 }

@@ -10,5 +10,5 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 )
 
-// kubebuilder's projects register all kinds of Kubernetes.
+// kubebuilder projects register all built-in Kubernetes kinds.
 func init() { moreKinds = runtime.NewSchemeBuilder(clientgoscheme.AddToScheme) }

@@ -12,7 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// apply fails: like a project from wherry new, this build has no apply configurations.
+// apply always fails, because this build, like a project from wherry new, omits the apply
+// configurations.
 func (*reconciler) apply(context.Context, *workload.App, map[string]string) error {
 	return errors.New("the style Apply needs a build without the tag slim")
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command reads caches one kind of the workload, reads it, and reports the cost for each object.
+// Command reads caches one of the workload's kinds, reads it, and reports the cost per object.
 package main
 
 import (
@@ -26,7 +26,7 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// passes is how often each object is read. It is high enough for the measured time to include
+// passes is how many times each object is read. It is high enough for the measured time to include
 // garbage collection.
 const passes = 3
 
@@ -95,8 +95,8 @@ func newUnstructuredList() client.ObjectList {
 	return list
 }
 
-// fillWithHandler waits until the cache has synced the kind of obj, and a handler has got each
-// object. The handler is added before the first objects arrive, as that of a controller is.
+// fillWithHandler waits until the cache has synced the kind of obj and a handler has received every
+// object. Like a controller's, the handler is added before the first objects arrive.
 func fillWithHandler(ctx context.Context, mgr ctrl.Manager, obj client.Object) error {
 	informer, err := mgr.GetCache().GetInformer(ctx, obj, cache.BlockUntilSynced(false))
 	if err != nil {
@@ -128,7 +128,7 @@ func measure(ctx context.Context, mgr ctrl.Manager, obj client.Object, newList f
 	}
 	heap := probe.LiveHeap() - heapBefore
 
-	// Collect the keys and the label values with which the reads reach every object.
+	// Collect the keys and label values that the reads need in order to cover every object.
 	all := newList()
 	if err := c.List(ctx, all); err != nil {
 		return err

@@ -65,8 +65,8 @@ func run(ctx context.Context) error {
 	return probe.Figures{probe.Heap: probe.LiveHeap() / 1e6, probe.Peak: peak / 1e6}.Report()
 }
 
-// dropAnnotations is a cache transform. kubectl apply keeps a copy of a Secret's data in an
-// annotation.
+// dropAnnotations is a cache transform that removes annotations, because kubectl apply keeps a copy
+// of a Secret's data in one.
 func dropAnnotations(in any) (any, error) {
 	if obj, ok := in.(metav1.Object); ok {
 		obj.SetAnnotations(nil)

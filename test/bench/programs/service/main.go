@@ -48,7 +48,7 @@ func run(ctx context.Context) error {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
 	go func() { log.Fatal(http.Serve(listener, mux)) }()
 
-	// Ask the service about any pod. That first request fills the cache.
+	// Ask the service about an arbitrary pod, because the first request is what fills the cache.
 	var first corev1.PodList
 	err = c.GetAPIReader().List(ctx, &first, client.Limit(1))
 	if err != nil {
@@ -64,7 +64,7 @@ func run(ctx context.Context) error {
 	return probe.Figures{probe.Heap: probe.LiveHeap() / 1e6}.Report()
 }
 
-// checkServiceKnows checks that the service at address knows the pod.
+// checkServiceKnows verifies that the service at address reports the phase of pod.
 func checkServiceKnows(pod *corev1.Pod, address net.Addr) error {
 	resp, err := http.Get(fmt.Sprintf("http://%s/pods/%s", address, pod.Namespace))
 	if err != nil {

@@ -43,8 +43,8 @@ func main() {
 		countedBy(legacyregistry.DefaultGatherer), countedBy(metrics.Registry))
 }
 
-// countedBy returns "queue NAME" for each queue that has metrics in the registry, and "requests" if
-// API requests have.
+// countedBy returns "queue NAME" for each queue that has metrics in the registry, plus "requests"
+// if the registry counts API requests.
 func countedBy(registry prometheus.Gatherer) (found []string) {
 	families, err := registry.Gather()
 	if err != nil {

@@ -1,9 +1,10 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command service shows who gets client-go's metrics in a program without a controller. It creates
-// a cluster, sends a request, and adds to a work queue of client-go. guest_cases_test.go runs it
-// and checks the output. The argument selects what else it does and reports:
+// Command service shows who receives client-go's metrics in a program without a controller. It
+// creates a cluster, sends a request, and adds an item to a client-go work queue.
+// guest_cases_test.go runs it and checks the output. The argument selects what else it does and
+// reports:
 //
 //	provider       sets its own provider of queue metrics before it creates the cluster
 //	late-provider  sets that provider afterwards
@@ -82,7 +83,7 @@ func report(mode string, own *recordingHooks) {
 	}
 }
 
-// scrape requests the metrics page, and returns its status and which of the names are on it.
+// scrape requests the metrics page, and returns its status and which of names appear on it.
 func scrape(handler http.Handler, names ...string) string {
 	page := httptest.NewRecorder()
 	handler.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
@@ -95,8 +96,8 @@ func scrape(handler http.Handler, names ...string) string {
 	return fmt.Sprint("status ", page.Code, " with ", found)
 }
 
-// recordingHooks is a workqueue.MetricsProvider and a hook for the results of requests. It records
-// whether client-go has used it as either.
+// recordingHooks is both a workqueue.MetricsProvider and a request result hook, and records whether
+// client-go has used it in either role.
 type recordingHooks struct{ sawQueue, sawRequest bool }
 
 func (h *recordingHooks) Increment(context.Context, string, string, string) { h.sawRequest = true }
