@@ -15,12 +15,12 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// isTimeout reports whether err is from a wait that has used up its time.
+// isTimeout reports whether err comes from a wait that timed out.
 func isTimeout(err error) bool {
 	return errors.As(err, new(*rehearsal.TimeoutError))
 }
 
-// causesOfTimeout describes what may have kept a wait from ending.
+// causesOfTimeout describes the likely reasons why a wait timed out.
 func (o *Operator) causesOfTimeout(waitBegan time.Time) string {
 	causes := o.running.LikelyCauses()
 	if fields := o.target.Writes.Rewritten(waitBegan); len(fields) > 0 {
@@ -29,7 +29,7 @@ func (o *Operator) causesOfTimeout(waitBegan time.Time) string {
 	return strings.TrimSpace(causes)
 }
 
-// explainTimeout adds the likely causes to the error of a wait, and how to wait longer.
+// explainTimeout appends the likely causes to a wait's error, along with advice on waiting longer.
 func explainTimeout(err error, causes string) error {
 	if causes != "" {
 		err = fmt.Errorf("%w\n%s", err, causes)
@@ -42,7 +42,7 @@ func explainTimeout(err error, causes string) error {
 	return fmt.Errorf("%w\n%s", err, advice)
 }
 
-// showCauses logs the likely causes if the test has failed, unless a timeout has shown them.
+// showCauses logs the likely causes of a failed test, unless a timeout error already included them.
 func (r *report) showCauses(running *rehearsal.Rehearsal) {
 	r.t.Helper()
 	r.mu.Lock()

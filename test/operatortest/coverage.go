@@ -15,7 +15,7 @@ import (
 // coverageOf returns the coverage settings of this test binary, so that the operator can use the
 // same ones. It returns the zero value if this package should not set up coverage.
 //
-// The directory comes from the flag -test.gocoverdir rather than from GOCOVERDIR, because go test
+// The directory comes from the -test.gocoverdir flag rather than from GOCOVERDIR, because go test
 // points that variable at a temporary directory.
 func coverageOf(t testing.TB) build.Coverage {
 	t.Helper()
@@ -24,8 +24,8 @@ func coverageOf(t testing.TB) build.Coverage {
 		return build.Coverage{}
 	}
 
-	// The directory of go test is named "gocoverdir". Any other GOCOVERDIR was set by the project,
-	// which then collects the operator's coverage itself.
+	// go test names its own directory "gocoverdir". Any other GOCOVERDIR was set by the project, which
+	// then collects the operator's coverage itself.
 	if envDir := os.Getenv("GOCOVERDIR"); envDir != "" && filepath.Base(envDir) != "gocoverdir" {
 		return build.Coverage{}
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// checkStoresConditions returns an error if the CRD of obj drops status.conditions, so that a wait
-// for a condition could never end. In doubt it returns nil, as for a built-in kind.
+// checkStoresConditions returns an error if obj's CRD prunes status.conditions, in which case
+// waiting for a condition could never succeed. When in doubt, as for a built-in kind, it returns
+// nil.
 func (o *Operator) checkStoresConditions(ctx context.Context, obj client.Object) error {
 	kind, err := o.GroupVersionKindFor(obj)
 	if err != nil {
@@ -28,7 +29,7 @@ func (o *Operator) checkStoresConditions(ctx context.Context, obj client.Object)
 		return nil
 	}
 
-	// The manifests do not tell, because the test or the operator may have changed the CRD.
+	// Read the live CRD rather than the manifests, as the test or the operator may have changed it.
 	crd, err := readCRD(ctx, o.Client, mapping.Resource.GroupResource().String())
 	if err != nil {
 		return nil
@@ -45,7 +46,7 @@ func (o *Operator) checkStoresConditions(ctx context.Context, obj client.Object)
 	return nil
 }
 
-// readCRD reads a CRD with a client whose scheme may lack that type.
+// readCRD reads a CRD, even if the client's scheme lacks the CustomResourceDefinition type.
 func readCRD(ctx context.Context, c client.Reader, name string) (*apiextensionsv1.CustomResourceDefinition, error) {
 	var stored unstructured.Unstructured
 	stored.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
@@ -72,7 +73,8 @@ func dropsConditions(schema *apiextensionsv1.JSONSchemaProps) bool {
 	return false
 }
 
-// propertyIgnoringCase finds a property as conditionsOf does, which also reads "Conditions".
+// propertyIgnoringCase looks up a property case-insensitively, because conditionsOf also accepts
+// "Conditions".
 func propertyIgnoringCase(schema *apiextensionsv1.JSONSchemaProps, name string) (*apiextensionsv1.JSONSchemaProps, bool) {
 	for declared, property := range schema.Properties {
 		if strings.EqualFold(declared, name) {

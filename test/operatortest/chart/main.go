@@ -4,9 +4,9 @@
 // Command chart generates a Helm chart from dist/install.yaml, the installer of the project in the
 // current directory, and replaces dist/chart with it.
 //
-// It first checks that Helm renders the installer's objects from the new chart. They must match
-// exactly: even text that looks like a Helm template must come out unchanged. If a field differs,
-// the command names that field. If anything fails, the old chart is kept.
+// Before it replaces anything, it checks that Helm renders exactly the installer's objects from the
+// new chart, so even text that looks like a Helm template must come out unchanged. If a field
+// differs, the error names it. On any failure, the old chart is kept.
 //
 // The check uses the helm binary in PATH. If there is none, the go command compiles Helm, which
 // takes minutes the first time.

@@ -1,9 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command installer checks dist/install.yaml of the project in the current directory. It warns
-// about objects that are too large for a client-side kubectl apply, and about webhooks that will
-// get no CA because an overlay has set namePrefix or nameSuffix.
+// Command installer checks dist/install.yaml in the current project. It warns about objects that
+// are too large for a client-side kubectl apply, and about webhooks whose CA will not be injected
+// because an overlay sets namePrefix or nameSuffix.
 package main
 
 import (

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// printChanges prints one line for each key that a merge patch has added, changed or removed. what
-// is "label" or "annotation". The values are quoted, because they can be empty or have line breaks.
+// printChanges prints one line for each key that a merge patch added, changed or removed. what is
+// "label" or "annotation". Values are quoted because they can be empty or contain line breaks.
 func printChanges(what string, before map[string]string, patch map[string]*string) {
 	for _, key := range slices.Sorted(maps.Keys(patch)) {
 		old, existed := before[key]

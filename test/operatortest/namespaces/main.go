@@ -1,33 +1,34 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command namespaces handles the Namespaces of a project's manifests for make deploy and make
-// undeploy, because other teams may use those namespaces too.
+// Command namespaces handles the Namespaces in a project's manifests for make deploy and make
+// undeploy. They need special care, because other teams may be using them too.
 //
 //	namespaces omit FILE
 //	namespaces apply FILE PROJECT KUBECTL...
 //	namespaces delete FILE PROJECT KUBECTL...
 //
-// FILE has the manifests. KUBECTL is the command that reaches the cluster, with its flags.
+// FILE contains the manifests. KUBECTL is the command that reaches the cluster, with its flags.
 //
 // omit prints the manifests without their Namespaces, for kubectl apply and kubectl delete.
 //
-// apply creates each missing namespace, with the annotation wherry.dev/created-by=PROJECT. In an
-// existing one, it adds missing labels and annotations, and changes or removes only those that it
-// has set itself. It adds Pod Security labels only to a namespace that it has created, and the
-// label enforce only during that creation. It prints each key that it has changed in an existing
-// namespace, with its old and new value, and the changes that it has withheld. If a Namespace has
-// an unknown field or a value of the wrong type, apply changes nothing.
+// apply creates each missing namespace with the annotation wherry.dev/created-by=PROJECT. In an
+// existing namespace, it adds missing labels and annotations, but changes or removes only those
+// that it set itself. It adds Pod Security labels only to a namespace that it created, and the
+// enforce label only at creation. For an existing namespace, it prints each changed key with its
+// old and new value, as well as the changes that it withheld. If any Namespace has an unknown field
+// or a value of the wrong type, apply changes nothing.
 //
-// You can add the annotation by hand to a namespace that an earlier release has created. apply
-// then also changes the values that kubectl apply --server-side has set, whoever has run that.
-// The annotation is ignored in FILE.
+// If an earlier release created the namespace, you can add the annotation by hand. apply then also
+// changes values that were set by kubectl apply --server-side, no matter who ran it. The annotation
+// has no effect in FILE.
 //
-// delete runs after the other objects are deleted. It deletes a namespace only if that has the
-// annotation, and holds nothing but what Kubernetes and the operator leave behind: events, the
-// default ServiceAccount, the cluster's CA, children of deleted objects, and the operator's Lease
-// and webhook certificate. Otherwise, or if it cannot find that out, it prints the command that
-// would delete the namespace, and succeeds. That Lease and certificate then stay too.
+// delete runs after the other objects have been deleted. It deletes a namespace only if the
+// namespace carries the annotation and holds nothing but what Kubernetes and the operator leave
+// behind: events, the default ServiceAccount, the cluster's CA, children of deleted objects, and
+// the operator's Lease and webhook certificate. Otherwise, or if it cannot tell, it prints the
+// command that would delete the namespace, and succeeds. In that case the Lease and the certificate
+// remain as well.
 package main
 
 import (
@@ -39,11 +40,11 @@ import (
 	"syscall"
 )
 
-// createdBy is the annotation that names the project which has created a namespace. The manifests
-// must not have it: kubectl apply would put it on anybody's namespace.
+// createdBy is the annotation that records which project created a namespace. It must not appear in
+// the manifests, or kubectl apply would put it on anybody's namespace.
 const createdBy = "wherry.dev/created-by"
 
-// An installation is a project in a cluster.
+// An installation is a project as deployed to one cluster.
 type installation struct {
 	project   string
 	file      string // the path of the manifests
@@ -74,7 +75,7 @@ func run(args []string) error {
 		return err
 	}
 
-	// Validate all Namespaces before the first change. delete needs only their names.
+	// Validate all Namespaces before changing any. delete skips this, as it needs only their names.
 	if args[0] == "apply" {
 		for _, namespace := range all.namespaces() {
 			if err := validate(namespace); err != nil {

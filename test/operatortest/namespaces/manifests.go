@@ -48,7 +48,7 @@ func readManifests(file string) (all manifests, err error) {
 	}
 }
 
-// add appends the object of a document, or the items of a list.
+// add appends the object in a document or, if it is a list, its items.
 func (m *manifests) add(text []byte) error {
 	var o *object // stays nil for an empty document
 	if err := yaml.Unmarshal(text, &o); err != nil || o == nil {

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// dataVariable is the environment variable through which a project's Makefile passes on the
-// directory in make run DATA=DIR.
+// dataVariable is the environment variable in which a project's Makefile passes the DIR of make run
+// DATA=DIR.
 const dataVariable = "WHERRY_DATA_DIR"
 
 // dataDir returns the absolute path of the cluster's data directory, which defaults to .wherry.
