@@ -4,12 +4,12 @@
 // Package apicheck finds markers that are spelt correctly, but do not do what their author meant:
 //
 //   - a marker in a place where controller-gen ignores it (misplaced.go);
-//   - a marker that a later one undoes (overridden.go);
+//   - a marker that a later one overrides (overridden.go);
 //   - a default that replaces a user's false or 0 (defaults.go);
 //   - a printer column or a scale subresource whose path names no field (paths.go).
 //
-// A false alarm is worse than a missed mistake, so each check is silent when in doubt.
-// TestWarningsAgreeWithControllerGen compares the first two checks with the real program.
+// A false alarm is worse than a missed mistake, so each check stays silent when in doubt.
+// TestWarningsAgreeWithControllerGen verifies the first two checks against controller-gen itself.
 package apicheck
 
 import (

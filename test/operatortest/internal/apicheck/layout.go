@@ -10,13 +10,14 @@ import (
 	"strings"
 )
 
-// A layout says what each block of comments in a file describes, by the rules of controller-gen.
+// A layout maps each comment block in a file to what it describes, following controller-gen's
+// rules.
 type layout struct {
 	file  *ast.File
 	code  string
 	types []*declaration
 
-	// Each declaration has an entry where its code starts, and one where its doc comment starts.
+	// Each declaration is indexed by both the start of its code and the start of its doc comment.
 	declarations map[token.Pos]*declaration
 
 	docs     map[*ast.CommentGroup]bool // the doc comments, apart from the package's
@@ -76,8 +77,8 @@ func (l *layout) addDeclaration(d *declaration, node ast.Node, doc *ast.CommentG
 	}
 }
 
-// ownerOf returns the type or the field that a block of comments describes, or nil. Each of them
-// owns its doc comment, and one more block above that.
+// ownerOf returns the type or field that a comment block describes, or nil. A type or field owns
+// its doc comment and one more block above it.
 func (l *layout) ownerOf(group *ast.CommentGroup) *declaration {
 	if l.trailing[group] {
 		return nil
@@ -85,25 +86,25 @@ func (l *layout) ownerOf(group *ast.CommentGroup) *declaration {
 	return l.declarations[l.after(group)]
 }
 
-// isPackageLevel reports whether a block of comments can hold markers of the package.
+// isPackageLevel reports whether a comment block can hold package-level markers.
 func (l *layout) isPackageLevel(group *ast.CommentGroup) bool {
 	if l.docs[group] || l.trailing[group] {
 		return false
 	}
 
-	// Above a type, they work even inside the parentheses of a group of types.
+	// Package-level markers work above a type even inside a type ( ... ) block.
 	owner := l.ownerOf(group)
 	aboveType := owner != nil && owner.typeSpec != nil
 	return aboveType || !l.isInsideDeclaration(group.Pos())
 }
 
-// after returns the position of the code or the comment that follows a block of comments.
+// after returns the position of the code or comment that follows a comment block.
 func (l *layout) after(group *ast.CommentGroup) token.Pos {
 	rest := strings.TrimLeft(l.code[group.End()-l.file.FileStart:], " \t\n")
 	return l.file.FileEnd - token.Pos(len(rest))
 }
 
-// isInsideDeclaration reports whether a top-level declaration starts before pos and ends after it.
+// isInsideDeclaration reports whether pos lies inside a top-level declaration.
 func (l *layout) isInsideDeclaration(pos token.Pos) bool {
 	decls := l.file.Decls
 	i := sort.Search(len(decls), func(i int) bool { return decls[i].End() > pos })

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// directions says where to write a marker for each of its places.
+// directions tells the user where to write a marker, for each place in which one can work.
 var directions = map[string]string{
 	"field":   "directly above a field",
 	"type":    "directly above a type",
@@ -19,13 +19,13 @@ var directions = map[string]string{
 	"package": "between declarations, with an empty line below it",
 }
 
-// scopeCaution ends a warning whose remedy can change the scope of a kind.
+// scopeCaution is appended to a warning whose fix can change the scope of a kind.
 const scopeCaution = ". If the CRD is already installed, keep the scope that it has there: " +
 	"a scope cannot change, and deleting the CRD deletes its objects"
 
-// misplaced returns the warning about a marker that has no effect where it stands, or "".
+// misplaced returns a warning if m has no effect where it is written, and otherwise "".
 func misplaced(m *marker) string {
-	// Kubernetes' own generators read the +k8s: markers too, and in other places.
+	// Skip +k8s: markers, because Kubernetes' own generators also read them in other places.
 	if strings.HasPrefix(m.Name, "k8s:") || slices.ContainsFunc(m.Places, m.isAt) {
 		return ""
 	}
@@ -45,7 +45,7 @@ func misplaced(m *marker) string {
 	return warning
 }
 
-// isAt reports whether the marker stands in the given place.
+// isAt reports whether the marker is written in the given place.
 func (m *marker) isAt(place string) bool {
 	switch place {
 	case "field":
@@ -59,8 +59,8 @@ func (m *marker) isAt(place string) bool {
 	}
 }
 
-// mayBeKind reports whether a type embeds ObjectMeta, or may be built on the type of a kind's other
-// version.
+// mayBeKind reports whether a type embeds ObjectMeta, or may be derived from another version's type
+// for the same kind.
 func mayBeKind(spec *ast.TypeSpec) bool {
 	structure, ok := spec.Type.(*ast.StructType)
 	if !ok {

@@ -18,7 +18,7 @@ const (
 var (
 	// notReplaced matches the markers that stay in effect when another of the same name follows.
 	notReplaced = regexp.MustCompile(`(XValidation|OneOf|listMapKey|printcolumn|selectablefield|metadata|interfaces|root)$`)
-	// resetArgument matches the arguments that a later resource marker resets, even if it lacks them.
+	// resetArgument matches the arguments that a later resource marker resets even by omitting them.
 	resetArgument = regexp.MustCompile(`(scope|shortName|categories)\s*=\s*(\{.*?\}|[^,]*)`)
 	// listItem matches an item of a marker's list, which is written as a;b or as {a,b}.
 	listItem = regexp.MustCompile(`[\w.-]+`)
@@ -26,7 +26,7 @@ var (
 	unquote = strings.NewReplacer(`"`, "", "`", "").Replace
 )
 
-// overridden returns the warning about a marker that a later one undoes, or "".
+// overridden returns a warning if a later marker overrides m, and otherwise "".
 func overridden(m *marker) string {
 	if m.owner == nil || m.Value == "" || slices.Contains(m.Places, "package") {
 		return ""
@@ -42,8 +42,8 @@ func overridden(m *marker) string {
 	return fmt.Sprintf("the +%s in line %d overrides this one: keep only one of them", m.Name, last.line)
 }
 
-// overriddenResource returns the warning about the settings of a resource marker that the last one
-// does not repeat, or "".
+// overriddenResource returns a warning about the settings of resource marker m that are lost
+// because last does not repeat them, or "" if there are none.
 func overriddenResource(m, last *marker) string {
 	kept := resourceSettings(last)
 	lost := slices.DeleteFunc(resourceSettings(m), func(setting string) bool { return slices.Contains(kept, setting) })
@@ -59,8 +59,8 @@ func overriddenResource(m, last *marker) string {
 	return warning
 }
 
-// resourceSettings returns what a later marker can reset, such as shortName=a and shortName=b for
-// shortName=a;b. It leaves out the default scope.
+// resourceSettings returns the individual settings that a later marker can reset, so shortName=a;b
+// yields shortName=a and shortName=b. It omits the default scope.
 func resourceSettings(m *marker) (settings []string) {
 	for _, argument := range resetArgument.FindAllStringSubmatch(m.Value, -1) {
 		for _, item := range listItem.FindAllString(argument[2], -1) {

@@ -14,8 +14,8 @@ import (
 	"k8s.io/client-go/util/jsonpath"
 )
 
-// PathWarnings returns a line for each path of a printer column or of the scale subresource that
-// names no field. The API server accepts such a path. The version must come from a valid CRD.
+// PathWarnings returns a line for each printer column or scale subresource path that refers to no
+// field, a mistake that the API server accepts. The version must come from a valid CRD.
 func PathWarnings(kind string, version apiextensionsv1.CustomResourceDefinitionVersion) string {
 	if !version.Served || version.Schema == nil {
 		return ""
@@ -42,7 +42,7 @@ func PathWarnings(kind string, version apiextensionsv1.CustomResourceDefinitionV
 	return lines.String()
 }
 
-// checkPath returns an error if it is certain that no object with the schema has a field at path.
+// checkPath returns an error if the schema definitely rules out a field at path.
 func checkPath(root apiextensionsv1.JSONSchemaProps, path string) error {
 	parsed, err := jsonpath.Parse("", "{"+path+"}") // as the API server does
 	if err != nil {
@@ -92,8 +92,8 @@ func follow(schema *apiextensionsv1.JSONSchemaProps, path *jsonpath.ListNode) er
 	return nil
 }
 
-// fieldsOf returns the fields of an object. A resource has apiVersion, kind and all of metadata,
-// whatever its schema lists.
+// fieldsOf returns the fields of an object. A resource always has apiVersion, kind and all of
+// metadata, even if its schema does not list them.
 func fieldsOf(schema *apiextensionsv1.JSONSchemaProps) map[string]apiextensionsv1.JSONSchemaProps {
 	if !schema.XEmbeddedResource {
 		return schema.Properties

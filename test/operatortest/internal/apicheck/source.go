@@ -22,7 +22,7 @@ type source struct {
 	types   map[typeName]*declaration
 }
 
-// A typeName identifies a type by the directory of its package, and its name.
+// A typeName identifies a type by its package's directory and its name.
 type typeName struct{ dir, name string }
 
 // A marker is one use of a marker in a Go file.
@@ -42,7 +42,7 @@ type declaration struct {
 	markers  []*marker
 }
 
-// last returns the declaration's last marker with the name, or nil.
+// last returns the declaration's last marker with the given name, or nil.
 func (d *declaration) last(name string) *marker {
 	for _, m := range slices.Backward(d.markers) {
 		if m.Name == name {
@@ -62,7 +62,7 @@ func readSource(project fs.FS, names []string) *source {
 			continue
 		}
 
-		// The parser drops carriage returns from a comment, and its end is then wrong.
+		// Strip carriage returns, or the parser drops them from comments and miscalculates their end.
 		code := strings.ReplaceAll(string(data), "\r", "")
 		files := token.NewFileSet()
 		file, err := parser.ParseFile(files, name, code, parser.ParseComments|parser.SkipObjectResolution)
@@ -73,7 +73,7 @@ func readSource(project fs.FS, names []string) *source {
 	return s
 }
 
-// disabledCode matches a field or a type that is commented out. Nobody expects its markers to work.
+// disabledCode matches a commented-out field or type, whose markers nobody expects to work.
 var disabledCode = regexp.MustCompile("(?m)`json:\"|^\\s*type [A-Z]")
 
 // add adds the types and the markers of one file.

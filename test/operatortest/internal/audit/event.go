@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Event has the fields of an audit.k8s.io/v1 Event that operatortest uses. It is declared here
-// so that projects need not depend on the k8s.io/apiserver module.
+// Event holds the fields of an audit.k8s.io/v1 Event that operatortest uses. It is declared here so
+// that projects need not depend on the k8s.io/apiserver module.
 type Event struct {
 	Verb           string
 	RequestURI     string
@@ -38,13 +38,13 @@ func (e Event) FieldManager() string {
 	return cmp.Or(query.Get("fieldManager"), program)
 }
 
-// IsDryRun reports whether the request has asked the API server to store nothing.
+// IsDryRun reports whether the request was a dry run.
 func (e Event) IsDryRun() bool { return strings.Contains(e.RequestURI, "dryRun=") }
 
-// IsForbidden reports whether RBAC or admission control has forbidden the request.
+// IsForbidden reports whether RBAC or admission control denied the request.
 func (e Event) IsForbidden() bool { return e.ResponseStatus.Code == http.StatusForbidden }
 
-// IsConflict reports whether the request has failed with a conflict.
+// IsConflict reports whether the request failed with a conflict.
 func (e Event) IsConflict() bool { return e.ResponseStatus.Code == http.StatusConflict }
 
 // IsWrite reports whether the request is a create, an update or a patch that was neither forbidden

@@ -16,9 +16,10 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// malformedMessage matches the errors for an object that fails before or after the API server's
-// validation. They have status 400 or 500 instead of 422. So do a webhook's denial and a transient
-// failure, which say nothing about the object's validity. Only the message tells them apart.
+// malformedMessage matches the errors for an object that the API server rejects before or after
+// validation, with status 400 or 500 instead of 422. Only the message distinguishes them from
+// webhook denials and transient failures, which use the same codes but say nothing about the
+// object's validity.
 var malformedMessage = regexp.MustCompile(
 	`cannot be handled as a ` + // a create or an update, for example with an empty quantity
 		`|unable to convert unstructured object` + // the same object in an apply
@@ -26,7 +27,7 @@ var malformedMessage = regexp.MustCompile(
 		`|duplicate nodePort`, // a Service
 )
 
-// malformedWrites remembers the writes that the API server has answered with a malformedMessage.
+// malformedWrites records the writes that the API server rejected with a malformedMessage.
 type malformedWrites struct {
 	mu       sync.Mutex
 	lastSeen map[written.Rejection]time.Time
@@ -60,9 +61,9 @@ func (m *malformedWrites) note(event Event) {
 	m.lastSeen[rejection] = event.RequestReceivedTimestamp
 }
 
-// MalformedWrites returns the operator's writes whose object the API server could not use, and when
-// each was last seen. For a create, the name is empty if the server could not decode the object.
-// Writes that have failed validation are in the written.Log instead.
+// MalformedWrites returns the operator's writes that were rejected as malformed, and when each was
+// last seen. For a create, the name is empty if the server could not decode the object. Writes that
+// failed validation are in the written.Log instead.
 func (r *Recorder) MalformedWrites() map[written.Rejection]time.Time {
 	r.malformed.mu.Lock()
 	defer r.malformed.mu.Unlock()

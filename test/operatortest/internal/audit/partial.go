@@ -11,12 +11,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// kindBehindMetadata returns the kind of the object that the operator has written, if the response
-// is a PartialObjectMetadata. The audit event then names the resource, such as secrets, but not the
-// kind.
+// kindBehindMetadata looks up the real kind of a written object if the response is a
+// PartialObjectMetadata, because the audit event then names only the resource, such as secrets.
 //
-// For other responses it usually returns nothing. They have their kind, so they need no lookup,
-// which can take a request to the API server.
+// For other responses it usually returns the zero value. They already include their kind, and a
+// lookup can cost a request to the API server.
 func (r *Recorder) kindBehindMetadata(event Event, mapper meta.RESTMapper) schema.GroupVersionKind {
 	if !bytes.Contains(event.ResponseObject, []byte(`"PartialObjectMetadata"`)) {
 		return schema.GroupVersionKind{}

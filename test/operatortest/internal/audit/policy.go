@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// Marker names a Namespace that does not exist. A request for it shows up in the audit log.
+// Marker is the name of a nonexistent Namespace. Requesting it leaves a mark in the audit log.
 const Marker = "wherry-end-of-audit-log"
 
 // policy is a format string for the API server's audit policy. Its argument is the operator's
@@ -31,9 +31,9 @@ func WritePolicy(file, user string) ([]string, error) {
 		"--apiserver-flag=audit-policy-file=" + file,
 		"--apiserver-flag=audit-log-path=-",
 
-		// Queue the events. While a debugger pauses the test, nobody reads them. Without a queue, the
-		// operator's writes would then block, and it would lose its lease. The queue lasts for an hour
-		// at 25 writes a second.
+		// Buffer the events, because nobody reads them while a debugger pauses the test. Otherwise the
+		// operator's writes would block and it would lose its lease. The buffer holds an hour's worth at
+		// 25 writes a second.
 		"--apiserver-flag=audit-log-mode=batch",
 		"--apiserver-flag=audit-log-batch-buffer-size=100000",
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// A Recorder keeps the operator's writes for CheckRestart and CheckSpecs.
+// A Recorder records the operator's writes for CheckRestart and CheckSpecs.
 type Recorder struct {
 	writes    *written.Log
 	log       io.Writer

@@ -41,9 +41,9 @@ func (b *Builder) IsStale() bool { return len(b.MissingGroups()) > len(b.executa
 
 // An executable is a build of the operator.
 type executable struct {
-	// file is the path of the binary, relative to the project. The binary is left there, so that go
-	// build links it again only after a change. For a migrated project, which may ship what is in its
-	// bin directory, file is an absolute path in the temporary directory.
+	// file is the binary's path, relative to the project. The binary stays there so that go build
+	// relinks it only after a change. For a migrated project, which may ship the contents of its bin
+	// directory, file is an absolute path in the temporary directory instead.
 	file string
 
 	// added holds the API groups that this build adds to the project's own scheme.
@@ -53,7 +53,7 @@ type executable struct {
 // buildMu serializes builds, so that parallel tests can share one binary.
 var buildMu sync.Mutex
 
-// mainPackage returns the directory of the operator's main package, as the go command takes it.
+// mainPackage returns the operator's main package as an argument for the go command.
 func (b *Builder) mainPackage() string { return "./" + path.Dir(b.project.Layout.MainFile()) }
 
 // Build compiles the operator. Groups that the scheme is known to lack are
@@ -96,8 +96,8 @@ func (b *Builder) Build(ctx context.Context) error {
 	}
 	b.executable = exe
 
-	// The cache of go test tracks only what the test process itself reads, not what go build reads.
-	// Walk the project, so that a change to it invalidates the cached result.
+	// Walk the project so that any change to it invalidates go test's cached result. That cache tracks
+	// only what the test process itself reads, not what go build reads.
 	return fs.WalkDir(os.DirFS(filepath.Clean(b.project.Dir)), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && name != "." && strings.HasPrefix(entry.Name(), ".") {
 			return fs.SkipDir
@@ -117,8 +117,8 @@ func explainBuild(err error, exe executable) error {
 	return err
 }
 
-// testBuildFlag returns the flag for go build that adds the tag of package testbuild. The flag
-// replaces one in GOFLAGS, so it repeats the tags from there.
+// testBuildFlag returns the go build flag that adds the tag of package testbuild. It repeats the
+// tags from GOFLAGS, because the flag overrides them.
 func testBuildFlag(ctx context.Context, dir string) (string, error) {
 	const format = `{{range context.BuildTags}}{{.}},{{end}}`
 	ownTags, err := process.Output(ctx, dir, "go", "list", "-buildvcs=false", "-f", format, "errors")

@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
-// Options say how the local process differs from the container.
+// Options describe how the local process differs from the container.
 type Options struct {
 	Args []string // additional arguments
 	Env  []string // variables as NAME=value, which override the manifests
@@ -24,7 +24,7 @@ type Options struct {
 	WithoutLeaderElection bool
 }
 
-// A Container is the operator's container, with the changes that the user has asked for.
+// A Container is the operator's container with the user's Options applied.
 type Container struct {
 	project   *project.Project
 	options   Options
@@ -40,12 +40,12 @@ func New(p *project.Project, options Options) (*Container, error) {
 	return &Container{project: p, options: options, overrides: overrides}, nil
 }
 
-// leaderElect matches the flag that turns leader election on, and none of those that tune it.
+// leaderElect matches the flag that enables leader election, but not the flags that tune it.
 var leaderElect = regexp.MustCompile(`^--?leader-elect(=|$)`)
 
 // CommandLine returns the arguments and environment variables of the operator's container, adapted
-// for a local process. certDir stands in for the volumes with certificates of a migrated operator.
-// log is told which sources of variables are ignored.
+// for a local process. certDir stands in for a migrated operator's certificate volumes. Ignored
+// variable sources are reported to log.
 func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []string) {
 	env, values := c.environment(log)
 
@@ -76,8 +76,8 @@ func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []stri
 	return append(args, c.options.Args...), env
 }
 
-// StrayArgumentHint explains a probe that got no response, or returns "". An operator from before
-// 0.17.0 ignores all flags after a word that is no flag, including the address of its probes.
+// StrayArgumentHint returns a possible reason why a probe got no response, or "". Operators from
+// before 0.17.0 ignore every flag after a positional argument, including the probe address.
 func (c *Container) StrayArgumentHint(probeErr error) string {
 	_, isUnreachable := errors.AsType[*url.Error](probeErr)
 	isFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") }

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// nodeResources stands in for the allocatable resources of the node. The downward API reports those
-// for a container that has no limits.
+// nodeResources stands in for the node's allocatable resources, which the downward API reports for
+// a container without limits.
 var nodeResources = corev1.ResourceList{
 	corev1.ResourceCPU:    resource.MustParse("8"),
 	corev1.ResourceMemory: resource.MustParse("32Gi"),

@@ -15,19 +15,19 @@ import (
 // variables maps the names of environment variables to their values.
 type variables map[string]string
 
-// parseOverrides reads Options.Env. If a name occurs twice, the last value counts, as in os/exec.
+// parseOverrides parses Options.Env. If a name occurs twice, the last value wins, as in os/exec.
 func parseOverrides(entries []string) (variables, error) {
 	overrides := variables{}
 	for i, entry := range entries {
 		name, value, found := strings.Cut(entry, "=")
 		if !found || name == "" || name != strings.TrimSpace(name) || strings.ContainsRune(entry, 0) {
-			// The entry is not shown, because it may be a credential.
+			// Don't print the entry, because it may be a credential.
 			return nil, fmt.Errorf("the entry Env[%d] of the Options is malformed: write it as NAME=value", i)
 		}
 		overrides[name] = value
 	}
 
-	// Not even a reference in an argument may lead the operator to another cluster.
+	// Drop KUBECONFIG, so that even $(KUBECONFIG) in an argument cannot select another cluster.
 	delete(overrides, "KUBECONFIG")
 	return overrides, nil
 }
@@ -41,8 +41,8 @@ func (v variables) expand(text string) string {
 	return strings.NewReplacer(replacements...).Replace(text)
 }
 
-// environment returns the variables that the operator gets on top of those of this process, both
-// as NAME=value and by name. It tells log which sources in the manifests it ignores.
+// environment returns the variables to add to the operator's inherited environment, both as
+// NAME=value entries and as a map. It reports to log the sources in the manifests that it ignores.
 func (c *Container) environment(log io.Writer) (entries []string, values variables) {
 	container := c.project.Pod.Container
 	if len(container.EnvFrom) > 0 {
@@ -77,14 +77,14 @@ func (c *Container) environment(log io.Writer) (entries []string, values variabl
 	return entries, values
 }
 
-// ReplacedVariables returns a warning for each variable of this process that a value in the manifests
-// replaces with a different one. It never shows a value, which may be a credential.
+// ReplacedVariables returns a warning for each inherited variable that the manifests override with
+// a different value. The warnings never show values, which may be credentials.
 func (c *Container) ReplacedVariables() []string {
 	var warnings []string
 	_, values := c.environment(io.Discard)
 	for _, v := range c.project.Pod.Container.Env {
-		// Every project's manifest sets GOMEMLIMIT, and so do many CI pods, for their own sake.
-		// KUBECONFIG cannot be overridden.
+		// Skip GOMEMLIMIT, which every project's manifest sets and many CI pods set for their own
+		// purposes, and KUBECONFIG, which cannot be overridden.
 		_, overridden := c.overrides[v.Name]
 		if overridden || v.ValueFrom != nil || v.Name == "GOMEMLIMIT" || v.Name == "KUBECONFIG" {
 			continue

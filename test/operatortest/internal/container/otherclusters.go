@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// WithoutOtherClusters returns environment, whose entries have the form NAME=value, without the
-// variables that would lead the operator to another cluster than the one in KUBECONFIG.
+// WithoutOtherClusters filters a list of NAME=value entries, removing the variables that would
+// point the operator at a cluster other than the one in KUBECONFIG.
 func WithoutOtherClusters(environment []string) []string {
 	return slices.DeleteFunc(slices.Clone(environment), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
@@ -26,8 +26,9 @@ func inheritedValue(name string) string {
 	return os.Getenv(name)
 }
 
-// describesCluster reports whether client-go or Helm takes a cluster's address or credentials from
-// the named variable. A prefix would also match users' own variables, such as HELM_KUBE_VERSION.
+// describesCluster reports whether client-go or Helm reads a cluster's address or credentials from
+// the named variable. It compares whole names, because a prefix would also match users' own
+// variables, such as HELM_KUBE_VERSION.
 func describesCluster(name string) bool {
 	switch name {
 	case "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT",

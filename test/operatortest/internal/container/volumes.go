@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// replaceDirectory returns words with the directory from replaced by to. A word is a path, or has
-// the form NAME=path. Other words stay as they are.
+// replaceDirectory returns a copy of words in which the directory from is replaced by to. It
+// changes only words of the form path or NAME=path.
 func replaceDirectory(words []string, from, to string) []string {
 	from = strings.TrimSuffix(from, "/")
 
@@ -27,8 +27,8 @@ func replaceDirectory(words []string, from, to string) []string {
 	return replaced
 }
 
-// VolumeHint returns advice for a migrated operator that has exited or does not get ready, because it
-// may miss a file from one of its volumes. For any other operator, it returns "".
+// VolumeHint returns advice for a migrated operator that exited or never became ready, possibly
+// because it needs a file from one of its volumes. For any other operator, it returns "".
 func (c *Container) VolumeHint() string {
 	if !c.project.Layout.IsMigrated() {
 		return ""
@@ -52,7 +52,7 @@ func (c *Container) VolumeHint() string {
 	return hint
 }
 
-// Each pod has this volume, although its manifest does not show it.
+// Every pod mounts the service account's volume, although its manifest does not list it.
 const serviceAccountAdvice = "\nA pod's files in /var/run/secrets do not exist here. If the operator reads its namespace from them, " +
 	"pass it %q with Args or Env in operatortest.Options. If it calls rest.InClusterConfig, use ctrl.GetConfig instead"
 
@@ -60,7 +60,7 @@ const fixedPathAdvice = "\nIts certificate's volume at %[1]s is not mounted here
 	"let it take that directory from a flag or a variable, and set that to %[1]s in the container's args or env. " +
 	"The test replaces this value with a local directory that has the certificate"
 
-// names reports whether an argument or a variable of the container has the path dir.
+// names reports whether any of the container's arguments or variables mentions dir.
 func (c *Container) names(dir string) bool {
 	env, _ := c.environment(io.Discard)
 	words := slices.Concat(c.project.Pod.Container.Command, c.project.Pod.Container.Args, env)

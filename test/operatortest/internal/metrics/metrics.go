@@ -25,24 +25,24 @@ type Scrape struct {
 	Panics   Panics
 	// Controllers is the number of controllers, whether or not they have started.
 	Controllers int
-	// NotStarted has the sorted names of the controllers that have no workers yet, because they are
+	// NotStarted lists, in sorted order, the controllers that have no workers yet because they are
 	// waiting for leadership or for their caches.
 	NotStarted []string
 }
 
-// Activity is what the operator's metrics say about its controllers. The counts begin at zero in
-// each new process.
+// Activity describes the work of the operator's controllers. The counts restart at zero in each new
+// process.
 type Activity struct {
-	// Reconciles is the number of reconciles that have ended.
+	// Reconciles is the number of finished reconciles.
 	Reconciles int
-	// Successes is the number of those that have returned no error.
+	// Successes is the number of reconciles that returned no error.
 	Successes int
-	// SuccessesOf has that number for each controller's name.
+	// SuccessesOf breaks Successes down by controller name.
 	SuccessesOf map[string]int
-	// Busy says that a reconcile is running, or is waiting for a worker. One that is scheduled for
-	// later, by RequeueAfter or a backoff, does not count.
+	// Busy is true if a reconcile is running or waiting for a worker. Reconciles that RequeueAfter or
+	// a backoff has scheduled for later do not count.
 	Busy bool
-	// BusyOf holds the names of the controllers for which that is so.
+	// BusyOf holds the names of the busy controllers.
 	BusyOf map[string]bool
 }
 

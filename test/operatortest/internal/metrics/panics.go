@@ -15,12 +15,12 @@ type Panics struct {
 	Reconcilers int
 	Webhooks    int // in admission webhooks
 
-	// Elsewhere says that a predicate, an event handler or a converter has panicked. A number could
-	// not be compared with the log, which leaves out repetitions of these.
+	// Elsewhere is true if a predicate, an event handler or a converter has panicked. It is not a
+	// count, because the log omits repeats of these panics, so the numbers could not be compared.
 	Elsewhere bool
 }
 
-// Max returns the larger value of each field.
+// Max returns the field-by-field maximum of p and other.
 func (p Panics) Max(other Panics) Panics {
 	return Panics{
 		Reconcilers: max(p.Reconcilers, other.Reconcilers),
@@ -29,7 +29,7 @@ func (p Panics) Max(other Panics) Panics {
 	}
 }
 
-// Covers reports whether p has at least the panics of other.
+// Covers reports whether p includes all the panics in other.
 func (p Panics) Covers(other Panics) bool { return p.Max(other) == p }
 
 func panicsIn(all samples) Panics {

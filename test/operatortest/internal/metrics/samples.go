@@ -12,11 +12,11 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// samples holds the series of each metric by the metric's name.
+// samples maps each metric's name to its series.
 type samples map[string]model.Vector
 
-// parseSamples returns the series of the named metrics. The parser gets no other lines, because the
-// checks poll 20 times a second, and an operator can have thousands of series of its own.
+// parseSamples returns the series of the named metrics. It filters the lines before parsing them,
+// because the checks poll 20 times a second and an operator can have thousands of its own series.
 func parseSamples(text []byte, names ...string) (samples, error) {
 	var selected bytes.Buffer
 	for line := range bytes.Lines(text) {
@@ -42,8 +42,7 @@ func parseSamples(text []byte, names ...string) (samples, error) {
 	return all, nil
 }
 
-// byController adds up the series of a metric for each value of the label "controller". It leaves
-// out a series without that label.
+// byController sums a metric's series by their "controller" label, skipping series without it.
 func (s samples) byController(name string) map[string]int {
 	sums := map[string]int{}
 	for _, sample := range s[name] {

@@ -5,11 +5,12 @@ package missing
 
 import "cmp"
 
-// A Layout says which files and make targets the advice for a project must name. The zero value is
-// the layout that wherry new writes.
+// A Layout determines which files and make targets the advice for a project refers to. The zero
+// value is the layout that wherry new generates.
 type Layout struct {
-	// MigratedMain is the file with func main, relative to the project and with slashes. It is set
-	// only for a project that was written for controller-runtime, and has kubebuilder's Makefile.
+	// MigratedMain is the slash-separated path of the file with func main, relative to the project. It
+	// is set only for a project that was written for controller-runtime and uses kubebuilder's
+	// Makefile.
 	MigratedMain string
 }
 
@@ -19,7 +20,7 @@ func (l Layout) IsMigrated() bool { return l.MigratedMain != "" }
 // MainFile returns the file with the operator's func main.
 func (l Layout) MainFile() string { return cmp.Or(l.MigratedMain, "cmd/main.go") }
 
-// Generate returns the command that writes the project's CRDs and roles from its markers.
+// Generate returns the command that generates the project's CRDs and roles from its markers.
 func (l Layout) Generate() string {
 	if l.IsMigrated() {
 		return "make manifests" // kubebuilder's make generate writes only Go code
@@ -55,8 +56,8 @@ func (l Layout) heading(s section) string {
 	return headings[s]
 }
 
-// SchemeFieldAdvice is for reconcilers in kubebuilder's style. A nil scheme stands for the default
-// scheme, which does not have the project's types.
+// SchemeFieldAdvice returns advice for a kubebuilder-style reconciler whose Scheme field is unset.
+// A nil scheme means the default scheme, which lacks the project's types.
 func (l Layout) SchemeFieldAdvice() string {
 	return "If the reconciler has a Scheme field, set it in " + l.MainFile() + ": Scheme: mgr.GetScheme()"
 }

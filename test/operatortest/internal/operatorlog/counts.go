@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// lineDelay is how long the line of a counted panic may take to arrive. After that, the panic is
-	// reported without its stack trace.
+	// lineDelay is how long to wait for the log line of a panic that the metrics have counted. After
+	// that, the panic is reported without its stack trace.
 	lineDelay    = 3 * time.Second
 	pollInterval = 10 * time.Millisecond
 )
 
-// NoteCounts records the panics that the metrics of the process have counted, but its log has not
-// shown. The operator may have no logger, log to a file, or use a format that we cannot read.
+// NoteCounts records panics that appear in the process's metrics but not in its log. That happens
+// if the operator has no logger, logs to a file, or uses a format that we cannot read.
 func (p *Process) NoteCounts(counts metrics.Panics) {
 	for waited := time.Duration(0); waited < lineDelay && p.expectsLine(counts); waited += pollInterval {
 		time.Sleep(pollInterval)
@@ -39,7 +39,8 @@ func (p *Process) NoteCounts(counts metrics.Panics) {
 	p.counted = p.counted.Max(counts)
 }
 
-// expectsLine reports whether the log has shown all earlier panics, but not yet all of counts.
+// expectsLine reports whether a log line is probably still on its way: the log has shown all
+// earlier panics, but not yet all of those in counts.
 func (p *Process) expectsLine(counts metrics.Panics) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -18,14 +18,14 @@ type entry struct {
 	fields map[string]string // nil until field is called, because most lines are of no interest
 }
 
-// fieldPattern matches a key and its value. It covers "key":"value" in zap's JSON, "key": "value" in
-// zap's console format, and key="value" or key=value in those of slog and klog. The groups are the
-// key, a value in quotes, and a value without them.
+// fieldPattern matches a key and its value: "key":"value" in zap's JSON, "key": "value" in zap's
+// console format, and key="value" or key=value in slog and klog. It captures the key, a quoted
+// value, and an unquoted value.
 var fieldPattern = regexp.MustCompile(`(\w+)(?:"?[:=] ?("(?:[^"\\]|\\.)*")|(?:": ?|=)([^\s",{}<]+))`)
 
 func (e *entry) contains(text string) bool { return strings.Contains(e.text, text) }
 
-// field returns the value of a key, or "". If the key is repeated, the last value counts.
+// field returns the value of a key, or "". If the key is repeated, the last value wins.
 func (e *entry) field(key string) string {
 	if e.fields == nil {
 		e.fields = parseFields(e.text)
@@ -48,12 +48,12 @@ func parseFields(text string) map[string]string {
 // errorText returns the logged error, which zap calls "error", and slog and klog call "err".
 func (e *entry) errorText() string { return cmp.Or(e.field("error"), e.field("err")) }
 
-// stack returns the logged stack trace from the function that has panicked, or "".
+// stack returns the logged stack trace, starting at the function that panicked, or "".
 func (e *entry) stack() string {
 	stack := e.field(testcontract.StackKey)
 
-	// Drop the frames down to and including the last call of panic, because they only handle the
-	// panic. A frame takes two lines.
+	// Drop the frames up to and including the last call to panic, because they only handle the panic.
+	// Each frame takes two lines.
 	if i := strings.LastIndex(stack, "\npanic("); i >= 0 {
 		lines := strings.SplitN(stack[i+1:], "\n", 3)
 		stack = lines[len(lines)-1]

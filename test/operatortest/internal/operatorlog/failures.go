@@ -11,7 +11,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
-// Failures describes the reconciles of one object that have returned an error.
+// Failures describes the failed reconciles of one object.
 type Failures struct {
 	Count      int
 	Latest     string // the text of the latest error
@@ -23,7 +23,7 @@ type reconciledObject struct {
 	name types.NamespacedName
 }
 
-// A ReconcileError is an error that a reconciler has returned.
+// A ReconcileError is an error returned by a reconciler.
 type ReconcileError struct {
 	Text string
 	At   time.Time // when the line was read
@@ -32,15 +32,15 @@ type ReconcileError struct {
 // LatestError returns the latest error of any reconciler, or nil.
 func (l *Log) LatestError() *ReconcileError { return l.latestError.Load() }
 
-// FailuresOf returns what the process has logged about one object. Count is zero if the log has no
-// error for it, or if the operator has replaced the log's usual keys.
+// FailuresOf returns the failures that the process has logged for one object. Count is zero if
+// there are none, or if the operator has replaced the usual log keys.
 func (p *Process) FailuresOf(kind string, name types.NamespacedName) Failures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.failures[reconciledObject{kind: kind, name: name}]
 }
 
-// noteFailure records the error of a reconciler, if e has one.
+// noteFailure records the reconciler error in e, if any.
 func (p *Process) noteFailure(e *entry) {
 	if !e.contains(testcontract.ReconcilerError) {
 		return

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// A blockJoiner passes on each entry of a log as one line. zap and slog quote a value with line
-// breaks, such as a stack trace, but klog prints it as a block:
+// A blockJoiner joins each multi-line log entry into a single line. zap and slog quote values that
+// contain line breaks, such as stack traces, but klog prints them as a block:
 //
 //	"Observed a panic" stack=<
 //		goroutine 1 [running]:

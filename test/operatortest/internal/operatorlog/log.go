@@ -22,7 +22,7 @@ type Options struct {
 
 	// Fail is called with each mistake that must end the run.
 	Fail func(error)
-	// FailOnPanic makes a reconciler's panic such a mistake.
+	// FailOnPanic makes a reconciler's panic end the run too.
 	FailOnPanic bool
 }
 
@@ -35,8 +35,8 @@ type Log struct {
 	firstPanic  error  // of a reconciler
 	latestPanic *Panic // of a reconciler or an admission webhook
 
-	// warningByPlace has the first panic at each place outside a reconciler. A webhook may panic at
-	// the same line for each of many requests, and one warning is enough.
+	// warningByPlace holds only the first panic at each place outside a reconciler, because a webhook
+	// may panic at the same line on many requests, and one warning is enough.
 	warningByPlace map[string]string
 }
 
@@ -45,8 +45,8 @@ func New(options Options) *Log {
 	return &Log{options: options, warningByPlace: map[string]string{}}
 }
 
-// A Process reads the output of one process of the operator. Only one goroutine may write to it,
-// but others may call its other methods meanwhile.
+// A Process parses the output of one operator process. Only one goroutine may write to it, but its
+// other methods may be called concurrently.
 type Process struct {
 	log           *Log
 	writer        io.Writer
@@ -60,7 +60,7 @@ type Process struct {
 	failures map[reconciledObject]Failures
 	loops    []Loop
 
-	// logged has the panics that the log has shown, and counted those that NoteCounts has seen.
+	// logged counts the panics seen in the log, and counted those passed to NoteCounts.
 	logged, counted metrics.Panics
 }
 
@@ -73,7 +73,7 @@ func (l *Log) NewProcess() *Process {
 	return p
 }
 
-// Write reads a part of the output, and passes it on to Options.Out.
+// Write parses a chunk of output and forwards it to Options.Out.
 func (p *Process) Write(output []byte) (int, error) { return p.writer.Write(output) }
 
 func (p *Process) read(line []byte) {

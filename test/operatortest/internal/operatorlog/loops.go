@@ -9,7 +9,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
-// A Loop is the library's report that an object is reconciled again and again.
+// A Loop is the library's report that an object is stuck in a reconcile loop.
 type Loop struct {
 	Object, Reason, Remedy string
 }
@@ -21,7 +21,7 @@ func (p *Process) Loops() []Loop {
 	return slices.Clone(p.loops)
 }
 
-// noteLoop records the loop in e, if it has one.
+// noteLoop records the loop reported in e, if any.
 func (p *Process) noteLoop(e *entry) {
 	if !e.contains(testcontract.ReconcileLoop) {
 		return

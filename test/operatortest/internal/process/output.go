@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// OutputDelay limits the wait for the output of a command that has ended. The children of a killed
-// make keep its output open.
+// OutputDelay limits how long to wait for a command's output after it exits, because the children
+// of a killed make keep the pipe open.
 const OutputDelay = 2 * time.Second
 
 // Output runs a command in dir and returns its standard output. If the command fails, the error
@@ -22,7 +22,7 @@ func Output(ctx context.Context, dir, name string, args ...string) ([]byte, erro
 	return stdout, err
 }
 
-// Outputs is like Output, but also returns the standard error of a command that has succeeded.
+// Outputs is like Output, but also returns the standard error of a successful command.
 func Outputs(ctx context.Context, dir, name string, args ...string) ([]byte, string, error) {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, name, args...)

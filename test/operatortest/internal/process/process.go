@@ -68,8 +68,8 @@ func (p *Process) Stop(timeout time.Duration) error {
 	return nil
 }
 
-// EndedBySIGTERM reports whether an error of Stop shows only that the process had no handler for the
-// signal, or has exited with the status that shells use for it.
+// EndedBySIGTERM reports whether an error from Stop merely means that the process did not handle
+// SIGTERM, or exited with the status that shells use for that signal.
 func EndedBySIGTERM(err error) bool {
 	const shellStatus = 128 + int(syscall.SIGTERM)
 

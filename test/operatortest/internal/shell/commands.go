@@ -20,8 +20,8 @@ const (
 	redirection  = `>&`
 )
 
-// Commands splits a script into its commands, and those into words without quotation marks. It
-// expands nothing, and knows only enough syntax for the usual recipes of a Makefile.
+// Commands splits a script into commands, and each command into unquoted words. It performs no
+// expansion, and understands just enough syntax for typical Makefile recipes.
 func Commands(script string) [][]string {
 	token := regexp.MustCompile(comment + "|" + separator + "|(" + word + ")")
 	unquote := strings.NewReplacer(`'`, "", `"`, "")

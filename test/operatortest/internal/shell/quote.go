@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package shell helps to print commands that a user can paste, and to read those of a recipe.
+// Package shell quotes commands for users to paste, and parses the commands in a make recipe.
 package shell
 
 import "strings"

@@ -8,12 +8,11 @@ import "strings"
 // near reports whether a could be a typo for b.
 func near(a, b string) bool { return distance(a, b) <= 2 }
 
-// distance returns how many letters must be added, removed or replaced to turn a into b. It
-// ignores case.
+// distance returns the case-insensitive edit (Levenshtein) distance between a and b.
 func distance(a, b string) int {
 	a, b = strings.ToLower(a), strings.ToLower(b)
 
-	// row[j] is the distance between the part of a that has been read, and b[:j].
+	// row[j] is the distance between b[:j] and the prefix of a read so far.
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

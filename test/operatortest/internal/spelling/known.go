@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// knownFile has the scaffold's version of controller-gen, and then a line for each of its markers,
-// with the name and the places. TestKnownMarkers in test/release compares it with that program.
+// knownFile holds the version of controller-gen that the scaffold uses, followed by a line for each
+// marker with its name and the places where it works. TestKnownMarkers in test/release checks the
+// file against controller-gen.
 //
 //go:embed known.txt
 var knownFile string
@@ -54,8 +55,8 @@ func ParseMarker(comment string) (Marker, bool) {
 	return Marker{}, false
 }
 
-// readingsOf returns the names that a marker may have. As in controller-gen, a:b:c=1 is either the
-// marker a:b:c, or a:b with the argument c.
+// readingsOf returns the possible names of a marker. As in controller-gen, a:b:c=1 is either the
+// marker a:b:c, or the marker a:b with the argument c.
 func readingsOf(marker string) []string {
 	name, _, hasValue := strings.Cut(marker, "=")
 	if i := strings.LastIndex(name, ":"); hasValue && i >= 0 {

@@ -17,7 +17,7 @@ type Resource struct {
 	Kind                   string
 }
 
-// String returns the arguments that name r in a webhook's marker.
+// String formats r as the arguments of a webhook marker.
 func (r Resource) String() string {
 	group := r.Group
 	if group == "" {
@@ -26,9 +26,9 @@ func (r Resource) String() string {
 	return fmt.Sprintf("groups=%s,resources=%s,versions=%s", group, r.Plural, r.Version)
 }
 
-// WebhookWarning returns a line if the rules of a webhook match none of the served resources, but
-// nearly match one. Otherwise it returns "": the rules may be for another project's CRD, which is
-// not installed. Webhooks with wildcards or subresources are not checked.
+// WebhookWarning returns a warning if a webhook's rules match no served resource but come close to
+// one. Without a near miss it returns "", because the rules may be meant for another project's CRD
+// that is not installed. Webhooks with wildcards or subresources are not checked.
 func WebhookWarning(webhook string, rules []admissionv1.RuleWithOperations, served []Resource) string {
 	named := resourcesIn(rules)
 	for _, r := range named {
@@ -64,7 +64,7 @@ func (r Resource) is(other Resource) bool {
 	return r.Group == other.Group && r.Version == other.Version && r.Plural == other.Plural
 }
 
-// probablyMeans returns the served resource that resembles r most, if any does.
+// probablyMeans returns the served resource that most resembles r, if any.
 func (r Resource) probablyMeans(served []Resource) (Resource, bool) {
 	similar := slices.DeleteFunc(slices.Clone(served), func(other Resource) bool {
 		return !r.hasGroupLike(other) || !r.hasPluralLike(other)
@@ -73,7 +73,7 @@ func (r Resource) probablyMeans(served []Resource) (Resource, bool) {
 		return Resource{}, false
 	}
 
-	// A group without its domain counts as no difference, however long the domain is.
+	// Don't count an omitted domain in the group as a difference, however long the domain is.
 	difference := func(other Resource) int {
 		if strings.HasPrefix(other.Group, r.Group+".") {
 			other.Group = r.Group
@@ -84,12 +84,12 @@ func (r Resource) probablyMeans(served []Resource) (Resource, bool) {
 }
 
 func (r Resource) hasGroupLike(other Resource) bool {
-	// The group of a CRD has a dot, so a group without one cannot be another project's.
+	// A CRD's group always contains a dot, so a group without one cannot be another project's.
 	if !strings.Contains(r.Group, ".") || strings.HasPrefix(other.Group, r.Group+".") {
 		return true
 	}
 
-	// Different APIs have short names that resemble each other, such as ecs and eks.
+	// Short names of unrelated APIs, such as ecs and eks, can resemble each other.
 	name, _, _ := strings.Cut(r.Group, ".")
 	otherName, _, _ := strings.Cut(other.Group, ".")
 	if len(name) <= 3 && len(otherName) <= 3 && !strings.EqualFold(name, otherName) {
@@ -99,7 +99,7 @@ func (r Resource) hasGroupLike(other Resource) bool {
 }
 
 func (r Resource) hasPluralLike(other Resource) bool {
-	// Two letters would be too many: tcproutes and udproutes are different resources of one group.
+	// Allow only one edit, because tcproutes and udproutes are distinct resources in one group.
 	return distance(r.Plural, other.Plural) <= 1 ||
 		strings.EqualFold(r.Plural, other.Kind) || strings.EqualFold(r.Plural, other.Kind+"s")
 }

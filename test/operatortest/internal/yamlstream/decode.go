@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// Decode returns the documents in text, without the empty ones. If a document is malformed, it
-// returns those before it, and an error.
+// Decode returns the non-empty documents in text. If one is malformed, Decode returns the documents
+// before it along with an error.
 func Decode[T any](text []byte) ([]*T, error) {
 	var documents []*T
 	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text))
