@@ -5,6 +5,7 @@ package keep_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -121,6 +122,23 @@ func TestFailedRepairLeavesTheChildUnchanged(t *testing.T) {
 			f.wantUnchanged(existing)
 		})
 	}
+}
+
+// If a new child would be rejected for the same field, replacing the stored one cannot help, so the
+// error must not suggest it.
+func TestInvalidChildGetsNoAdviceToReplaceIt(t *testing.T) {
+	f := newFixture(t)
+	existing := f.createDBWithUsersTCPProbe()
+	f.failRequest("dry-run create StatefulSet db", errTwoHandlers)
+
+	err := f.apply(dbWithGRPCProbe())
+
+	wantReason(t, err, "Refused")
+	wantError(t, err, "readinessProbe.grpc")
+	if strings.Contains(err.Error(), "keep.Replace") {
+		t.Errorf("got the error %q, want one that does not suggest keep.Replace", err)
+	}
+	f.wantUnchanged(existing)
 }
 
 // A repair resets the rejected fields in one patch. If it cannot, the child stays unchanged.
