@@ -252,7 +252,7 @@ func TestResetVersion(t *testing.T) {
 		f.lookUp(widgetKind, "v1").want(noMatch)
 		f.lookUp(widgetKind).want("v2/widgets")
 
-		expect.Equal(f.t, "leaked queues of waiting lookups", len(f.mapper.lines), 0)
+		expect.Equal(f.t, "leaked queues of waiting lookups", len(f.mapper.locks), 0)
 	})
 }
 

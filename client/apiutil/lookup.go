@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
@@ -19,9 +18,8 @@ import (
 // root documents, /api and /apis, list the API groups and their versions. Each version has a
 // document of its own that lists its resources. With aggregated discovery, the roots contain the
 // resources too.
-
-// maxDiscoveryFetches limits the concurrent requests of one lookup.
-const maxDiscoveryFetches = 8
+//
+// The code here decides which documents a lookup needs, and fetch.go sends the requests.
 
 // newVersionsTimeout limits the search for new versions of a group, after none of its known
 // versions had the wanted kind.
@@ -60,36 +58,37 @@ func (q query) covers(gv schema.GroupVersion) bool {
 // document can tell which versions to read.
 func (q query) exact() bool { return len(q.versions) > 0 && q.group != anyNamedGroup }
 
-// readIn reports whether c has read the root document and every version that q covers.
-func (q query) readIn(c *catalog) bool {
+// isLoadedIn reports whether c has the root document and every version that q covers.
+func (q query) isLoadedIn(c *catalog) bool {
 	return c.hasRoot(apiPath(q.group)) && !slices.ContainsFunc(c.unread, q.covers)
 }
 
-// lookup calls find with the current catalog. If the catalog has no match, or has not read all that
-// q covers, lookup refreshes it from the server and calls find again.
+// lookup calls find with the current catalog. If the catalog has no match, or has not loaded
+// everything that q covers, lookup refreshes it from the server and calls find again.
 func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catalog) (T, error)) (T, error) {
-	if c := m.current.Load(); q.readIn(c) {
+	if c := m.current.Load(); q.isLoadedIn(c) {
 		if found, err := find(c); !meta.IsNoMatchError(err) {
 			return found, err
 		}
 	}
 
 	r := refresh{
-		mapper: m,
-		query:  q,
-		since:  m.requests.Load(),
-		answered: func() bool {
+		mapper:         m,
+		query:          q,
+		requestsBefore: m.requests.Load(),
+		isAnswered: func() bool {
 			c := m.current.Load()
 			_, err := find(c)
-			return q.readIn(c) && !meta.IsNoMatchError(err)
+			return q.isLoadedIn(c) && !meta.IsNoMatchError(err)
 		},
 	}
-	run := r.runDetached
+	var refreshErr error
 	if _, err := find(m.current.Load()); err == nil {
 		// There is an older match to fall back on, so the refresh need not outlive ctx.
-		run = r.run
+		refreshErr = r.run(ctx)
+	} else {
+		refreshErr = r.runDetached(ctx)
 	}
-	refreshErr := run(ctx)
 
 	found, err := find(m.current.Load())
 	switch {
@@ -101,26 +100,31 @@ func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catal
 		m.mark(q.covers, false)
 		return found, nil
 	default:
-		// Callers take a NoMatch error as proof that the kind does not exist, but it may.
+		// Callers take a NoMatch error as proof that the kind does not exist, and a failed refresh
+		// has not proved that.
 		return found, refreshErr
 	}
 }
 
-// A refresh reads the discovery documents that one lookup needs.
+// A refresh reads the discovery documents that one lookup needs. Concurrent refreshes all update
+// the mapper's catalog, so it can change between any two steps.
 type refresh struct {
 	mapper *lazyMapper
 	query  query
 
-	// since is the number of the last request that started before the lookup. The responses up to
-	// that number may lack a kind that was just installed.
-	since int64
+	// requestsBefore is how many requests the mapper had started when the refresh began.
+	requestsBefore int64
 
-	// answered reports whether the lookup needs no more requests.
-	answered func() bool
+	// isAnswered reports whether the current catalog answers the lookup.
+	isAnswered func() bool
 
 	// abandoned is closed when the caller of runDetached has stopped waiting.
 	abandoned <-chan struct{}
 }
+
+// isFresh reports whether the request with the given number started after the refresh began. The
+// response to an older request may lack a kind that was installed just before the lookup.
+func (r *refresh) isFresh(request int64) bool { return request > r.requestsBefore }
 
 // runDetached calls run in a goroutine, and waits until it returns or ctx ends. In the latter case,
 // the requests continue under their own timeouts. Otherwise a discovery that takes longer than
@@ -148,47 +152,75 @@ func (r *refresh) runDetached(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", errAbandoned, context.Cause(ctx))
 }
 
-// run updates the catalog. It returns nil if the catalog then either answers the lookup or proves
-// that there is no match.
+// run updates the catalog step by step, and stops as soon as it answers the lookup. It returns nil
+// if the catalog then has either the answer or proof that there is no match.
 func (r *refresh) run(ctx context.Context) error {
-	current := &r.mapper.current
-
-	// The first lookup reads both roots. With aggregated discovery, later lookups can then find
-	// every listed kind without a request.
-	for _, path := range []string{corePath, namedPath} {
-		if err := r.readRoot(ctx, path, func() bool { return !current.Load().hasRoot(path) }); err != nil {
-			return err
-		}
+	if err := r.readMissingRoots(ctx); err != nil {
+		return err
+	}
+	before := r.mapper.current.Load()
+	if r.isAnswered() {
+		return nil
 	}
 
 	// Try the versions that the catalog or the query already names.
-	before, versionErrs := current.Load(), ErrResourceDiscoveryFailed{}
 	var knownVersions []schema.GroupVersion
 	if !r.startsAtRoot(before) {
 		knownVersions = r.versionsToRead()
-		versionErrs = r.readVersions(ctx, knownVersions)
-		if len(versionErrs) > 0 {
-			return r.failure(versionErrs)
-		}
+	}
+	versionErrs := r.readVersions(ctx, knownVersions)
+	if len(versionErrs) > 0 {
+		return r.failure(versionErrs)
+	}
+	if r.isAnswered() {
+		return nil
 	}
 
-	// Read the root again, if that can still change the result.
-	path, needed := apiPath(r.query.group), func() bool { return r.needsRoot(before) }
-	if len(knownVersions) > 0 && !r.lostVersion(before) {
-		// This is only a search for new versions. If it fails, the responses for the known versions
-		// decide the lookup.
-		shortCtx, cancel := context.WithTimeout(ctx, newVersionsTimeout)
-		defer cancel()
-		_ = r.readRoot(shortCtx, path, needed)
-	} else if err := r.readRoot(ctx, path, needed); err != nil {
+	// The root may list new versions, or confirm that a version is gone.
+	if err := r.rereadRoot(ctx, before, knownVersions); err != nil {
 		return err
 	}
-
-	// The root may have listed versions that this lookup has not read yet.
-	if !r.query.exact() {
-		versionErrs = r.readVersions(ctx, r.versionsToRead())
+	if r.isAnswered() {
+		return nil
 	}
+
+	// Try the new versions. They cannot match an exact query, which has named all that it accepts.
+	var newVersions []schema.GroupVersion
+	if !r.query.exact() {
+		newVersions = r.versionsToRead()
+	}
+	versionErrs = r.readVersions(ctx, newVersions)
 	return r.failure(versionErrs)
+}
+
+// readMissingRoots reads each root document that the catalog lacks, whichever group the query is
+// for. With aggregated discovery, later lookups can then find every listed kind without a request.
+func (r *refresh) readMissingRoots(ctx context.Context) error {
+	for _, path := range []string{corePath, namedPath} {
+		isMissing := func() bool { return !r.mapper.current.Load().hasRoot(path) }
+		if err := r.readRoot(ctx, path, isMissing); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rereadRoot reads the root document of the query's group again, if that can still change the
+// result. triedVersions are the versions that the refresh has just read, and before is the catalog
+// as it was until then.
+func (r *refresh) rereadRoot(ctx context.Context, before *catalog, triedVersions []schema.GroupVersion) error {
+	path := apiPath(r.query.group)
+	needed := func() bool { return r.needsRoot(before) }
+	if len(triedVersions) == 0 || r.lostVersion(before) {
+		return r.readRoot(ctx, path, needed)
+	}
+
+	// This is only a search for new versions. If it fails, the responses for the known versions
+	// decide the lookup.
+	ctx, cancel := context.WithTimeout(ctx, newVersionsTimeout)
+	defer cancel()
+	_ = r.readRoot(ctx, path, needed)
+	return nil
 }
 
 // startsAtRoot reports whether to read the root document before any version's document. For a query
@@ -214,31 +246,30 @@ func (r *refresh) startsAtRoot(c *catalog) bool {
 // one stray 404 must not remove a version that an aggregated root still lists.
 func (r *refresh) needsRoot(before *catalog) bool {
 	c := r.mapper.current.Load()
-	last := c.roots[apiPath(r.query.group)]
-	if last.request > r.since || r.answered() {
+	lastRoot := c.roots[apiPath(r.query.group)]
+	if r.isFresh(lastRoot.request) || r.isAnswered() {
 		return false
 	}
 	if !r.query.exact() {
 		return true
 	}
-	return last.aggregated && r.lostVersion(before)
+	return lastRoot.aggregated && r.lostVersion(before)
 }
 
-// lostVersion reports whether the query covers a version that the catalog before had, and the
-// current catalog lacks.
+// lostVersion reports whether a version that the query covers was in the earlier catalog before,
+// but is missing from the current one.
 func (r *refresh) lostVersion(before *catalog) bool {
 	c := r.mapper.current.Load()
 	return slices.ContainsFunc(before.versions, func(v version) bool {
 		return r.query.covers(v.name) && c.byName[v.name] == nil
 	})
-
 }
 
 // failure returns an error if the catalog may lack a match that the server has. versionErrs holds
 // the errors from reading versions. failure adds one for each stale version, which is a version
 // whose extension API server is unreachable.
 func (r *refresh) failure(versionErrs ErrResourceDiscoveryFailed) error {
-	if r.answered() {
+	if r.isAnswered() {
 		return nil
 	}
 
@@ -259,28 +290,13 @@ func (r *refresh) failure(versionErrs ErrResourceDiscoveryFailed) error {
 	return nil
 }
 
-// readRoot reads the root document at path into the catalog, unless needed returns false.
-func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool) error {
-	return r.share(ctx, path, needed, func(request int64) error {
-		listed, aggregated, err := r.mapper.discovery.root(ctx, path)
-		if err == nil {
-			r.mapper.update(func(c *catalog) *catalog { return c.withRoot(path, root{request, aggregated}, listed) })
-		}
-		return err
-	})
-}
-
 // versionsToRead returns the versions that the query covers, except those that the server has
 // reported on since the lookup began.
 func (r *refresh) versionsToRead() []schema.GroupVersion {
-	if r.answered() {
-		return nil
-	}
-
 	c := r.mapper.current.Load()
 	var names []schema.GroupVersion
 	for _, v := range c.versions {
-		if r.query.covers(v.name) && v.request <= r.since {
+		if r.query.covers(v.name) && !r.isFresh(v.request) {
 			names = append(names, v.name)
 		}
 	}
@@ -288,7 +304,7 @@ func (r *refresh) versionsToRead() []schema.GroupVersion {
 	// An exact query may name versions that the catalog lacks. Try those too, unless an aggregated
 	// root has just shown that they do not exist.
 	lastRoot := c.roots[apiPath(r.query.group)]
-	justListedAll := lastRoot.aggregated && lastRoot.request > r.since
+	justListedAll := lastRoot.aggregated && r.isFresh(lastRoot.request)
 	if !r.query.exact() || justListedAll {
 		return names
 	}
@@ -299,89 +315,4 @@ func (r *refresh) versionsToRead() []schema.GroupVersion {
 		}
 	}
 	return names
-}
-
-// readVersions reads the documents of the named versions into the catalog, a few at a time. It
-// returns the error of each version that could not be read.
-func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion) ErrResourceDiscoveryFailed {
-	errs := make([]error, len(names))
-	var reads errgroup.Group
-	reads.SetLimit(maxDiscoveryFetches)
-	for i, gv := range names {
-		// With several versions, keep reading after a match, because another may be preferred.
-		needed := func() bool { return len(names) > 1 || !r.answered() }
-		reads.Go(func() error {
-			errs[i] = r.share(ctx, versionPath(gv), needed, func(request int64) error {
-				found, err := r.mapper.discovery.version(ctx, gv)
-				if err == nil {
-					r.mapper.update(func(c *catalog) *catalog {
-						return c.withVersion(version{name: gv, kinds: found, request: request})
-					})
-				}
-				return err
-			})
-			return nil
-		})
-	}
-	_ = reads.Wait() // the errors are in errs
-
-	versionErrs := ErrResourceDiscoveryFailed{}
-	for i, err := range errs {
-		if err != nil {
-			versionErrs[names[i]] = err
-		}
-	}
-	return versionErrs
-}
-
-// share calls read to fetch the document at path, unless needed returns false. Lookups that want
-// the same document take turns. If another lookup has requested the document since this lookup
-// began, share returns the result of that request instead of sending a new one.
-func (r *refresh) share(ctx context.Context, path string, needed func() bool, read func(request int64) error) error {
-	if !needed() {
-		return nil
-	}
-
-	line, leave := r.mapper.join(path)
-	defer leave()
-	if err := r.takeTurn(ctx, line); err != nil {
-		return fmt.Errorf("wait for %s: %w", path, err)
-	}
-	defer func() { <-line.turn }()
-
-	// The lookups that were ahead in the line may have done the work already.
-	switch {
-	case !needed():
-		return nil
-	case line.request > r.since:
-		return line.err
-	}
-
-	request := r.mapper.requests.Add(1)
-	err := read(request)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		// Do not share this error, because the other lookups may have more time left.
-		return fmt.Errorf("%w: %w", cause, err)
-	}
-	line.request, line.err = request, err
-	return err
-}
-
-// takeTurn waits until no other lookup is reading the document of l. An abandoned lookup takes the
-// turn only if it is free right away, so that such lookups do not pile up while the server hangs.
-func (r *refresh) takeTurn(ctx context.Context, l *line) error {
-	select {
-	case l.turn <- struct{}{}:
-		return nil
-	default:
-	}
-
-	select {
-	case l.turn <- struct{}{}:
-		return nil
-	case <-r.abandoned:
-		return errAbandoned
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -52,7 +52,7 @@ func NewDynamicRESTMapper(config *rest.Config, httpClient *http.Client) (meta.RE
 	if err != nil {
 		return nil, fmt.Errorf("create RESTMapper: %w", err)
 	}
-	m := &lazyMapper{discovery: d, lines: map[string]*line{}}
+	m := &lazyMapper{discovery: d, locks: map[string]*documentLock{}}
 	m.current.Store(newCatalog(nil, nil))
 	return m, nil
 }
@@ -64,41 +64,12 @@ type lazyMapper struct {
 	requests atomic.Int64
 	current  atomic.Pointer[catalog]
 
-	// mu guards lines and changes of current. It is never held during a request.
+	// mu guards locks and changes of current. It is never held during a request.
 	mu    sync.Mutex
-	lines map[string]*line // by path
+	locks map[string]*documentLock // by path
 }
 
 var _ meta.ResettableRESTMapper = (*lazyMapper)(nil)
-
-// A line is the lookups that wait for one document.
-type line struct {
-	length int // guarded by lazyMapper.mu
-	// turn is held during a request. It is a channel, so that waiting for it ends with the context.
-	turn chan struct{}
-	// request and err are the number and the result of the last request, guarded by turn.
-	request int64
-	err     error
-}
-
-// join returns the line for a document. It exists only while it is used, because callers can ask for any path.
-func (m *lazyMapper) join(path string) (_ *line, leave func()) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	l := m.lines[path]
-	if l == nil {
-		l = &line{turn: make(chan struct{}, 1)}
-		m.lines[path] = l
-	}
-	l.length++
-	return l, func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if l.length--; l.length == 0 {
-			delete(m.lines, path)
-		}
-	}
-}
 
 func (m *lazyMapper) update(change func(*catalog) *catalog) {
 	m.mu.Lock()

@@ -1,0 +1,172 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package apiutil
+
+import (
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// This file sends the discovery requests of a refresh, and stores the responses in the catalog.
+// Each document has a lock, so that concurrent lookups can share one request for it.
+
+// maxDiscoveryFetches limits the concurrent requests of one lookup.
+const maxDiscoveryFetches = 8
+
+// readRoot reads the root document at path into the catalog, unless needed returns false.
+func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool) error {
+	return r.fetchOnce(ctx, path, needed, func(request int64) error {
+		listed, aggregated, err := r.mapper.discovery.root(ctx, path)
+		if err != nil {
+			return err
+		}
+
+		fetched := root{request: request, aggregated: aggregated}
+		r.mapper.update(func(c *catalog) *catalog { return c.withRoot(path, fetched, listed) })
+		return nil
+	})
+}
+
+// readVersion reads the document of gv into the catalog, unless needed returns false.
+func (r *refresh) readVersion(ctx context.Context, gv schema.GroupVersion, needed func() bool) error {
+	return r.fetchOnce(ctx, versionPath(gv), needed, func(request int64) error {
+		found, err := r.mapper.discovery.version(ctx, gv)
+		if err != nil {
+			return err
+		}
+
+		fetched := version{name: gv, kinds: found, request: request}
+		r.mapper.update(func(c *catalog) *catalog { return c.withVersion(fetched) })
+		return nil
+	})
+}
+
+// readVersions reads the documents of the named versions into the catalog, a few at a time. It
+// returns a map, never nil, with the error of each version that could not be read.
+func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion) ErrResourceDiscoveryFailed {
+	// With several versions, keep reading after a match, because another may be preferred.
+	needed := func() bool { return len(names) > 1 || !r.isAnswered() }
+
+	// The group only limits the concurrency. It would keep just the first error, and we need all.
+	var reads errgroup.Group
+	reads.SetLimit(maxDiscoveryFetches)
+	errs := make([]error, len(names))
+	for i, gv := range names {
+		reads.Go(func() error {
+			errs[i] = r.readVersion(ctx, gv, needed)
+			return nil
+		})
+	}
+	_ = reads.Wait()
+
+	versionErrs := ErrResourceDiscoveryFailed{}
+	for i, err := range errs {
+		if err != nil {
+			versionErrs[names[i]] = err
+		}
+	}
+	return versionErrs
+}
+
+// fetchOnce calls fetch for the document at path while it holds that document's lock, unless needed
+// returns false. It passes fetch the number of the new request. If another lookup has requested the
+// document since this refresh began, fetchOnce returns the result of that request instead.
+func (r *refresh) fetchOnce(ctx context.Context, path string, needed func() bool, fetch func(request int64) error) error {
+	if !needed() {
+		return nil
+	}
+
+	doc := r.mapper.openDocument(path)
+	defer r.mapper.closeDocument(path)
+	if err := doc.lock(ctx, r.abandoned); err != nil {
+		return fmt.Errorf("wait for %s: %w", path, err)
+	}
+	defer doc.unlock()
+
+	// The lookups that held the lock before us may have done the work already.
+	if !needed() {
+		return nil
+	}
+	if r.isFresh(doc.lastRequest) {
+		return doc.lastErr
+	}
+
+	request := r.mapper.requests.Add(1)
+	err := fetch(request)
+	if cause := context.Cause(ctx); err != nil && cause != nil {
+		// Do not share this error, because the other lookups may have more time left.
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	doc.lastRequest = request
+	doc.lastErr = err
+	return err
+}
+
+// A documentLock lets one lookup at a time request a discovery document, and keeps the result for
+// the lookups that are waiting.
+type documentLock struct {
+	// users counts the lookups that hold the lock or wait for it. It is guarded by lazyMapper.mu.
+	users int
+
+	// held has an element while the lock is held. Unlike a mutex, a channel lets a lookup stop
+	// waiting when its context ends.
+	held chan struct{}
+
+	// The number and the result of the last request. They are guarded by the lock itself.
+	lastRequest int64
+	lastErr     error
+}
+
+// openDocument returns the lock for the document at path, without acquiring it. The caller must
+// call closeDocument when it has finished.
+func (m *lazyMapper) openDocument(path string) *documentLock {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	doc := m.locks[path]
+	if doc == nil {
+		doc = &documentLock{held: make(chan struct{}, 1)}
+		m.locks[path] = doc
+	}
+	doc.users++
+	return doc
+}
+
+// closeDocument drops the lock for path once no lookup uses it. Callers can ask for any path, so
+// the map would otherwise grow without limit.
+func (m *lazyMapper) closeDocument(path string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	doc := m.locks[path]
+	doc.users--
+	if doc.users == 0 {
+		delete(m.locks, path)
+	}
+}
+
+// lock acquires the lock. If it has to wait, it gives up when ctx ends or abandoned is closed, so
+// that abandoned lookups do not pile up while the server hangs.
+func (d *documentLock) lock(ctx context.Context, abandoned <-chan struct{}) error {
+	// Take a free lock even for an abandoned lookup. The select below would choose at random.
+	select {
+	case d.held <- struct{}{}:
+		return nil
+	default:
+	}
+
+	select {
+	case d.held <- struct{}{}:
+		return nil
+	case <-abandoned:
+		return errAbandoned
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (d *documentLock) unlock() { <-d.held }
