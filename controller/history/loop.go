@@ -154,7 +154,7 @@ func (w *window) churn() *loop {
 // itself (ownWrite) or has made another controller make (ring).
 func (w *window) echo(fields []field, why reason) (l *loop) {
 	restless := 20*w.rests <= w.runs
-	if w.progresses() || 4*w.changed < w.runs || !restless && w.streak < 3*chain {
+	if w.progresses() || 4*w.changed < w.runs || !restless && w.trend.streak < 3*chain {
 		return nil
 	}
 	steps := slices.ContainsFunc(fields, func(f field) bool { t := w.fields[f]; return t.counter && t.internal() && t.advances() })

@@ -40,7 +40,20 @@ type window struct {
 	busy         time.Duration // the total duration of the runs
 	pending      []*sighting   // the events for the next run
 
-	runs      int // all runs; also serves as the number of the latest run
+	runs int // counts all runs, which are numbered from 1, so it is also the latest run's number
+	counts
+	trend trend // as of the latest run
+
+	// The object of the most recent run with each effect, as defined at addEffects.
+	lastCreated, lastReplaced, lastGrown target
+
+	focus   focus
+	objects map[target]*activity
+	fields  map[field]*tally
+}
+
+// counts holds the totals of a window.
+type counts struct {
 	wrote     int // runs that sent a write
 	changed   int // runs whose writes changed something
 	failed    int // runs that returned an error
@@ -52,18 +65,28 @@ type window struct {
 	progress  int // runs in the second half of the period that moved on to a new object
 
 	grew, deleted, replaced int // runs with these effects, as defined at addEffects
-
-	streak    int  // the number of runs since the latest prompted one
-	lastEager bool // the latest run asked to be requeued without a pause
-	lastRest  int  // the number of the latest run that was a rest
-
-	// The object of the most recent run with each effect, as defined at addEffects.
-	lastCreated, lastReplaced, lastGrown target
-
-	focus   focus
-	objects map[target]*activity
-	fields  map[field]*tally
 }
+
+// A trend describes how a window's runs have gone, up to and including a certain run.
+type trend struct {
+	streak   int  // how many runs there have been since the latest prompted one
+	lastRest int  // the number of the latest run that was a rest
+	eager    bool // the run asked to be requeued without a pause
+}
+
+// An origin says who or what has caused an event, from the controller's point of view.
+type origin uint8
+
+const (
+	fromSelf     origin = iota // the controller made the change
+	fromWoken                  // another controller of this process did, after our write woke it
+	fromReaction               // somebody else did, in response to a recent write of the controller
+	fromOutside                // anything else; only such an event prompts a run
+)
+
+// isForeign reports whether the change cannot be traced to a write of the controller. A reaction is
+// foreign too, because it is only inferred from its timing.
+func (o origin) isForeign() bool { return o == fromReaction || o == fromOutside }
 
 // An activity counts what has happened to one object during a window.
 type activity struct {
@@ -129,28 +152,37 @@ func count(n *int, condition bool) {
 
 // add counts a run that has ended.
 func (w *window) add(r *Run, now time.Time) {
+	w.runs++
+	w.busy += r.record.Took.Duration
+	w.ended = now
+
 	// A timer prompts the run, unless the previous run asked for no pause. So does any cause that
-	// cannot be traced to a write. addEvent judges the remaining causes.
+	// cannot be traced to a write.
+	previous := w.trend
 	causes := r.record.Causes
 	byTimer := slices.ContainsFunc(causes, planned)
-	afterPause := byTimer && !w.lastEager
+	afterPause := byTimer && !previous.eager
 	prompted := len(causes) == 0 || afterPause || slices.ContainsFunc(causes, isUntraceable)
 
-	w.runs, w.busy, w.ended, w.lastEager = w.runs+1, w.busy+r.record.Took.Duration, now, r.eager
+	// The events arrived before this run, so they are judged by the trend up to the previous one.
 	for _, e := range r.events {
-		prompted = w.addEvent(e, r.controller) || prompted
+		from := w.addEvent(e, r.controller, previous)
+		if from == fromOutside {
+			prompted = true
+		}
 	}
 
-	w.streak++
+	current := trend{streak: previous.streak + 1, lastRest: previous.lastRest, eager: r.eager}
 	if prompted {
-		w.streak = 0
+		current.streak = 0
 	}
-	rest := !prompted && len(r.effects) == 0 && !r.conflict
-	if rest {
-		w.lastRest = w.runs
+	isRest := !prompted && len(r.effects) == 0 && !r.conflict
+	if isRest {
+		current.lastRest = w.runs
 	}
+	w.trend = current
 
-	count(&w.rests, rest)
+	count(&w.rests, isRest)
 	count(&w.wrote, len(r.record.Writes) > 0)
 	count(&w.changed, len(r.effects) > 0)
 	count(&w.failed, r.record.Error != "")
@@ -158,7 +190,8 @@ func (w *window) add(r *Run, now time.Time) {
 	count(&w.eager, r.eager)
 	count(&w.planned, byTimer && r.record.Error == "")
 
-	w.addEffects(r)
+	w.addEffects(r, current)
+	w.makeRoom()
 	w.checkSearch()
 }
 
@@ -167,17 +200,26 @@ func isUntraceable(c debugpage.Cause) bool {
 	return slices.Contains([]string{"source", "channel", kindChanged, recheck}, c.Event)
 }
 
-// addEvent counts an event that controller has received, and reports whether it prompts the run.
-func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
-	author, o := authorOf(e.id), entry(w.objects, e.target)
-	own := author.controller == controller
-	if author.controller != "" {
-		w.focus.add(e.target)
+// addEvent counts an event that controller has received, and returns its origin. previous is the
+// trend before the run that handled the event.
+func (w *window) addEvent(e *sighting, controller string, previous trend) origin {
+	author := authorOf(e.id)
+	o := entry(w.objects, e.target)
+
+	var from origin
+	switch {
+	case author.controller == controller:
+		from = fromSelf
+	case slices.Contains(author.wokenBy, controller):
+		from = fromWoken
+	case w.isReaction(e, o, previous.lastRest):
+		from = fromReaction
+	default:
+		from = fromOutside
 	}
 
-	// The change is foreign unless this controller made it, or woke the controller that did.
-	foreign := !own && !slices.Contains(author.wokenBy, controller)
-	if !own {
+	count(&w.reactions, from == fromReaction)
+	if from != fromSelf {
 		count(&o.othersCreated, e.event == priorityqueue.Created)
 		count(&o.othersDeleted, e.event == priorityqueue.Deleted)
 		o.by = cmp.Or(author.controller, o.by)
@@ -185,30 +227,41 @@ func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 
 	for _, v := range e.values {
 		t := entry(w.fields, field{e.target, v.path})
-		t.add(v, own)
-		count(&t.foreign, foreign)
-		count(&t.chained, !foreign && w.streak >= chain)
-		if !own {
+		t.add(v, from == fromSelf)
+		count(&t.foreign, from.isForeign())
+		count(&t.chained, !from.isForeign() && previous.streak >= chain)
+		if from != fromSelf {
 			t.by = cmp.Or(author.controller, t.by)
 		} else if e.part == mainPart && t.internal() {
 			o.changedIn = w.runs
 		}
 	}
 
-	// If an outside client has changed only timestamps, count that for the whole kind too, so that
-	// the heartbeats of many objects add up.
-	if author.controller == "" && len(e.values) > 0 && !slices.ContainsFunc(e.values, func(v value) bool { return !v.timeOnly }) {
-		entry(w.fields, field{target{kind: e.kind}, e.values[0].path}).add(e.values[0], false)
+	madeInProcess := author.controller != ""
+	if madeInProcess {
+		w.focus.add(e.target)
+	} else if isHeartbeat(e) {
+		// Count the change for the whole kind too, so that the heartbeats of many objects add up.
+		first := e.values[0]
+		wholeKind := field{target{kind: e.kind}, first.path}
+		entry(w.fields, wholeKind).add(first, false)
 	}
+	return from
+}
 
-	reaction := foreign && w.isReaction(e, o)
-	count(&w.reactions, reaction)
-	return foreign && !reaction
+// isHeartbeat reports whether e has changed timestamps and nothing else.
+func isHeartbeat(e *sighting) bool {
+	for _, v := range e.values {
+		if !v.timeOnly {
+			return false
+		}
+	}
+	return len(e.values) > 0
 }
 
 // isReaction reports whether the foreign change e responds to a recent write of the controller. o
-// is the activity of the changed object.
-func (w *window) isReaction(e *sighting, o *activity) bool {
+// is the activity of the changed object, and lastRest the number of the latest rest before e.
+func (w *window) isReaction(e *sighting, o *activity, lastRest int) bool {
 	isChildOrStatus := e.owned || e.part == statusPart
 	if !isChildOrStatus || e.completes() {
 		return false
@@ -217,7 +270,7 @@ func (w *window) isReaction(e *sighting, o *activity) bool {
 	// A creation or update counts only until the next rest, after which the controller is just
 	// waiting for news. A deletion counts regardless of rests.
 	cutoff := max(w.runs-recent, 0)
-	recentlyWritten := max(o.changedIn, o.createdIn) > max(cutoff, w.lastRest)
+	recentlyWritten := max(o.changedIn, o.createdIn) > max(cutoff, lastRest)
 	recentlyDeleted := o.deletedIn > cutoff
 	return recentlyWritten || recentlyDeleted
 }
@@ -236,58 +289,86 @@ func (t *tally) add(v value, own bool) {
 	count(&t.reordered, v.reordered)
 	count(&t.news, !repeat && !v.timeOnly && !v.reordered)
 
-	side.sums[side.changes%recent], t.counter = v.sum, v.counter
+	t.counter = v.counter
+	side.sums[side.changes%recent] = v.sum
 	side.changes++
 }
 
 // wrote reports whether v is one of the writer's recent values.
 func (w *writer) wrote(v value) bool { return slices.Contains(w.sums[:min(w.changes, recent)], v.sum) }
 
-// addEffects counts the writes of a run that changed something. The run counts as:
+// addEffects counts the writes of a run that changed something. current is the trend including that
+// run. The run counts as:
 //
 //   - progress if it wrote an object for the first or second time
 //   - grew if the create event of one object led it to create another of the same kind
 //   - deleted if it deleted any object
 //   - replaced if it deleted an object that was created since the latest prompted run or rest
-func (w *window) addEffects(r *Run) {
+func (w *window) addEffects(r *Run, current trend) {
+	lastPromptedRun := w.runs - current.streak
+
 	var progress, grew, deleted, replaced bool
 	for _, e := range r.effects {
-		namesNoObject := e.name == "" || strings.HasSuffix(e.name, "/")
-		if e.deleted && e.kind == w.lastCreated.kind && namesNoObject {
-			// DeleteAllOf names no object, so assume that it deleted the one created last.
-			e.target = w.lastCreated
-		}
-
-		o := entry(w.objects, e.target)
+		obj := w.targetOf(e)
+		w.focus.add(obj)
+		o := entry(w.objects, obj)
 		o.writes++
-		w.focus.add(e.target)
-		progress = progress || o.writes <= 2
+		if o.writes <= 2 {
+			progress = true
+		}
 
 		switch {
 		case e.created:
-			o.created, o.createdIn, w.lastCreated = o.created+1, w.runs, e.target
-			if slices.ContainsFunc(r.events, func(s *sighting) bool { return s.event == priorityqueue.Created && s.kind == e.kind }) {
-				grew, w.lastGrown = true, e.target
+			o.created++
+			o.createdIn = w.runs
+			w.lastCreated = obj
+			if hasCreateEvent(r.events, obj.kind) {
+				grew = true
+				w.lastGrown = obj
 			}
+
 		case e.deleted:
-			if o.createdIn > max(w.lastRest, w.runs-w.streak) {
-				replaced, w.lastReplaced = true, e.target
+			o.deleted++
+			o.deletedIn = w.runs
+			deleted = true
+			if o.createdIn > max(lastPromptedRun, current.lastRest) {
+				replaced = true
+				w.lastReplaced = obj
 			}
-			o.deleted, o.deletedIn, deleted = o.deleted+1, w.runs, true
 		}
 	}
 
-	count(&w.progress, progress && w.ended.Sub(w.since) > period/2)
+	inSecondHalf := w.ended.Sub(w.since) > period/2
+	count(&w.progress, progress && inSecondHalf)
 	count(&w.grew, grew)
 	count(&w.deleted, deleted)
 	count(&w.replaced, replaced)
+}
 
-	// Generated names can fill the map. Make room by dropping objects that the controller has never
-	// written, or has deleted once, before the previous run.
-	if len(w.objects) == maxTracked {
-		maps.DeleteFunc(w.objects, func(_ target, o *activity) bool {
-			deletedForGood := o.deleted == 1 && o.deletedIn < w.runs-1
-			return o.writes == 0 || deletedForGood
-		})
+// targetOf returns the object that e has changed. DeleteAllOf names no object, so it is assumed to
+// have deleted the one that was created last, if that has the same kind.
+func (w *window) targetOf(e effect) target {
+	namesNoObject := e.name == "" || strings.HasSuffix(e.name, "/")
+	if e.deleted && namesNoObject && e.kind == w.lastCreated.kind {
+		return w.lastCreated
 	}
+	return e.target
+}
+
+// hasCreateEvent reports whether one of the events is the creation of an object of the given kind.
+func hasCreateEvent(events []*sighting, kind string) bool {
+	return slices.ContainsFunc(events, func(e *sighting) bool { return e.event == priorityqueue.Created && e.kind == kind })
+}
+
+// makeRoom shrinks w.objects if it is full, as can happen with generated names. It drops the
+// objects that the controller has never written, or has deleted once, before the previous run.
+func (w *window) makeRoom() {
+	if len(w.objects) < maxTracked {
+		return
+	}
+
+	maps.DeleteFunc(w.objects, func(_ target, o *activity) bool {
+		deletedForGood := o.deleted == 1 && o.deletedIn < w.runs-1
+		return o.writes == 0 || deletedForGood
+	})
 }
