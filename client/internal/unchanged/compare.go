@@ -50,6 +50,23 @@ func (o owners) at(element []byte) (child owners) {
 	return child
 }
 
+// atField descends into the named field.
+func (o owners) atField(name string) owners {
+	var buf [64]byte // avoids allocating the path element
+	element := append(buf[:0], "f:"...)
+	element = append(element, name...)
+	return o.at(element)
+}
+
+// ownsNothing reports whether this path is missing from the applying manager's field set.
+func (o owners) ownsNothing() bool { return o.ours == nil }
+
+// ownsAsLeaf reports whether the applying manager's field set has this path, but nothing below it.
+func (o owners) ownsAsLeaf() bool { return o.ours != nil && len(o.ours) == 0 }
+
+// othersOwnParts reports whether another manager owns something below this path.
+func (o owners) othersOwnParts() bool { return len(o.others) > 0 }
+
 // count returns how many fields or list items the applying manager owns at this path.
 func (o owners) count() int {
 	if o.ours.Get([]byte(".")) != nil {
@@ -98,11 +115,14 @@ func (c comparison) dropEqual(want object, have value.Value, names ...string) {
 // same reports whether applying want at the path of o would change neither the value have nor its
 // owners.
 func (c comparison) same(o owners, want any, have value.Value) bool {
-	if len(o.ours) == 0 {
-		// The manager owns either nothing here (nil), or the value as a whole (an empty set). But
-		// if other managers own parts of the value, it is not atomic. The empty set then means that
-		// the manager last applied an empty value, and this apply would make it a co-owner.
-		return o.ours != nil && o.others == nil && c.isEqual(want, have)
+	if o.ownsNothing() {
+		return false
+	}
+	if o.ownsAsLeaf() {
+		// A leaf is normally an atomic value, which the manager owns as a whole. But if others own
+		// parts of it, it is not atomic. The manager has then last applied an empty value, and this
+		// apply would make it a co-owner of those parts.
+		return !o.othersOwnParts() && c.isEqual(want, have)
 	}
 
 	if fields, ok := want.(object); ok {
@@ -114,18 +134,28 @@ func (c comparison) same(o owners, want any, have value.Value) bool {
 
 // sameFields is like same for a map. The manager must own exactly the fields in want.
 func (c comparison) sameFields(o owners, want object, have value.Value) bool {
-	var buf [64]byte // avoids allocating the path element
 	for name, wantValue := range want {
-		if ref, _ := wantValue.(object); c.defaultsFieldRef && name == "fieldRef" && len(ref) == 1 {
-			wantValue = object{"apiVersion": "v1", "fieldPath": ref["fieldPath"]}
+		if c.defaultsFieldRef && name == "fieldRef" {
+			wantValue = withDefaultAPIVersion(wantValue)
 		}
 
-		child := o.at(append(append(buf[:0], "f:"...), name...))
-		if !c.hasField(have, name, func(actual value.Value) bool { return c.same(child, wantValue, actual) }) {
+		fieldOwners := o.atField(name)
+		isSame := func(actual value.Value) bool { return c.same(fieldOwners, wantValue, actual) }
+		if !c.hasField(have, name, isSame) {
 			return false
 		}
 	}
 	return len(want) == o.count()
+}
+
+// withDefaultAPIVersion returns a fieldRef that has only a fieldPath as the server stores it, with
+// the apiVersion "v1". It returns a fieldRef with any other number of fields unchanged.
+func withDefaultAPIVersion(fieldRef any) any {
+	fields, _ := fieldRef.(object)
+	if len(fields) != 1 {
+		return fieldRef
+	}
+	return object{"apiVersion": "v1", "fieldPath": fields["fieldPath"]}
 }
 
 // maxItems is the length of the longest list that is compared. Comparing takes quadratic time.
