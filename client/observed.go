@@ -11,49 +11,43 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// getForController handles the instructions that a controller or package keep has attached to the
-// context of a Get. live says that the client does not read obj from its cache.
-//
-// If done is true, getForController has performed the Get, and err is its result. Otherwise the
-// caller must still perform it.
-func (c *client) getForController(ctx context.Context, live bool, key ObjectKey, obj Object, opts []GetOption) (done bool, err error) {
-	// keep wants the server's copy of the object. Such a read is not tracked.
-	if reads.GrantLive(ctx) {
-		return true, c.getFromServer(ctx, key, obj, opts)
+// getForController performs a Get, and follows any instructions that a controller or package keep
+// has attached to ctx. bypassesCache says that the client does not read obj from its cache.
+func (c *client) getForController(ctx context.Context, bypassesCache bool, key ObjectKey, obj Object, opts []GetOption) error {
+	// Package keep can ask for the server's copy of a cached object. Such a read is not tracked.
+	liveGranted := reads.GrantLive(ctx)
+	if liveGranted {
+		return c.getFromServer(ctx, key, obj, opts)
 	}
 
-	// keep reads this child object in every reconcile, which costs a request each time.
-	if live && reads.AreRepeated(ctx) {
+	// Package keep reads each child in every reconcile, which costs a request if it is not cached.
+	if bypassesCache && reads.AreRepeated(ctx) {
 		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
 	}
 
-	// keep wants to know whether the result is complete, because a cache's transform may remove
+	// Package keep can ask whether the result is complete, because a cache's transform may remove
 	// fields.
-	if whole := reads.WholeOf(ctx); whole != nil && (live || c.cachesWhole(key, obj)) {
+	if whole := reads.WholeOf(ctx); whole != nil && (bypassesCache || c.cachesWhole(key, obj)) {
 		whole.Confirm()
 	}
 
-	// The controller wants to record the read, for example for TrackReads.
-	if observer := c.readObserver(ctx); observer != nil {
-		return true, c.observedGet(ctx, observer, live, key, obj, opts)
-	}
-	return false, nil
+	return c.observedGet(ctx, bypassesCache, key, obj, opts)
 }
 
 // listForController is like getForController, but for a List.
-func (c *client) listForController(ctx context.Context, live bool, list ObjectList, opts []ListOption) (done bool, err error) {
-	observer := c.readObserver(ctx)
-	read := func() error { return c.observedList(ctx, observer, live, list, opts) }
-
-	switch {
-	case reads.GrantLive(ctx):
-		return true, c.listFromServer(ctx, list, opts)
-	case reads.AreRepeated(ctx):
-		return true, c.typedClient.sender.repeated.list(ctx, c, list, read)
-	case observer != nil:
-		return true, read()
+func (c *client) listForController(ctx context.Context, bypassesCache bool, list ObjectList, opts []ListOption) error {
+	liveGranted := reads.GrantLive(ctx)
+	if liveGranted {
+		return c.listFromServer(ctx, list, opts)
 	}
-	return false, nil
+
+	// Package keep lists the same kinds in every reconcile, so remember those that are missing.
+	if reads.AreRepeated(ctx) {
+		read := func() error { return c.observedList(ctx, bypassesCache, list, opts) }
+		return c.typedClient.sender.repeated.list(ctx, c, list, read)
+	}
+
+	return c.observedList(ctx, bypassesCache, list, opts)
 }
 
 // cachesWhole reports whether the cache is known to store obj without a transform.
@@ -73,28 +67,28 @@ func (c *client) readObserver(ctx context.Context) extension.ReadObserver {
 	return observer
 }
 
-// observedGet performs a Get through observer.
-func (c *client) observedGet(
-	ctx context.Context, observer extension.ReadObserver, live bool, key ObjectKey, obj Object, opts []GetOption,
-) error {
+// observedGet performs a Get. If ctx has a ReadObserver, as it does with TrackReads, the Get goes
+// through that observer.
+func (c *client) observedGet(ctx context.Context, bypassesCache bool, key ObjectKey, obj Object, opts []GetOption) error {
+	observer := c.readObserver(ctx)
+	if observer == nil {
+		return c.get(ctx, bypassesCache, key, obj, opts)
+	}
+
 	kind, err := c.GroupVersionKindFor(obj)
 	if err != nil {
 		return err
 	}
 
-	read := extension.Read{Cache: c.informers, Kind: kind, Into: obj, Live: live, Key: key}
-	return observer.ObserveRead(ctx, read, func() error {
-		if live {
-			return c.getFromServer(ctx, key, obj, opts)
-		}
-		return c.cache.Get(ctx, key, obj, opts...)
-	})
+	read := extension.Read{Cache: c.informers, Kind: kind, Into: obj, Live: bypassesCache, Key: key}
+	return observer.ObserveRead(ctx, read, func() error { return c.get(ctx, bypassesCache, key, obj, opts) })
 }
 
-// observedList performs a List through observer, or directly if observer is nil.
-func (c *client) observedList(ctx context.Context, observer extension.ReadObserver, live bool, list ObjectList, opts []ListOption) error {
+// observedList is like observedGet, but for a List.
+func (c *client) observedList(ctx context.Context, bypassesCache bool, list ObjectList, opts []ListOption) error {
+	observer := c.readObserver(ctx)
 	if observer == nil {
-		return c.list(ctx, live, list, opts)
+		return c.list(ctx, bypassesCache, list, opts)
 	}
 
 	kind, err := c.GroupVersionKindFor(list)
@@ -107,17 +101,24 @@ func (c *client) observedList(ctx context.Context, observer extension.ReadObserv
 		Cache:  c.informers,
 		Kind:   apiutil.ItemKind(kind),
 		Into:   list,
-		Live:   live,
+		Live:   bypassesCache,
 		Key:    ObjectKey{Namespace: o.Namespace},
 		IsList: true,
 		Labels: o.LabelSelector,
 		Fields: o.FieldSelector,
 	}
-	return observer.ObserveRead(ctx, read, func() error { return c.list(ctx, live, list, opts) })
+	return observer.ObserveRead(ctx, read, func() error { return c.list(ctx, bypassesCache, list, opts) })
 }
 
-func (c *client) list(ctx context.Context, live bool, list ObjectList, opts []ListOption) error {
-	if live {
+func (c *client) get(ctx context.Context, bypassesCache bool, key ObjectKey, obj Object, opts []GetOption) error {
+	if bypassesCache {
+		return c.getFromServer(ctx, key, obj, opts)
+	}
+	return c.cache.Get(ctx, key, obj, opts...)
+}
+
+func (c *client) list(ctx context.Context, bypassesCache bool, list ObjectList, opts []ListOption) error {
+	if bypassesCache {
 		return c.listFromServer(ctx, list, opts)
 	}
 	return c.cache.List(ctx, list, opts...)
