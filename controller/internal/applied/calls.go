@@ -110,7 +110,7 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 	for _, want := range added {
 		// The earlier call will delete the child in the next reconcile. It cannot reach the stored
 		// data if it writes to another cluster.
-		losesData := want.IsUnique || (want.HasData && earlier.hasClusterOf(later))
+		losesData := want.IsUnique || (want.HasData && shareMapper(earlier.Call, later))
 		if losesData {
 			return want.Child, true
 		}
@@ -177,7 +177,7 @@ func (r *record) forgetDeletions(counted map[Child]bool) {
 func (c *Calls) holdersToRetain(call *Call) []Want {
 	var holders []Want
 	for _, other := range c.records {
-		if other.isSiblingOf(call) && !call.isApartFrom(other.Call) {
+		if other.isSiblingOf(call) && !knownToBeApart(other.Call, call) {
 			holders = slices.Concat(holders, other.holdersOf(call), call.holdersOf(other.Call))
 		}
 	}

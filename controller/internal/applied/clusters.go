@@ -5,91 +5,91 @@ package applied
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 // maxComparison limits the reads that compare an object on two servers, if the clients' configs
 // already suggest different clusters.
 const maxComparison = 2 * time.Second
 
-// hasClusterOf reports whether c and other use the same RESTMapper, and thus the same cluster.
+// shareMapper reports whether two calls use the same RESTMapper, and thus the same cluster.
 // Wrappers of a client pass its mapper on. Mappers that cannot be compared count as the same.
 //
 // A false result proves nothing, because two clients for one cluster can have separate mappers.
-func (c *Call) hasClusterOf(other *Call) bool {
-	return !reflect.ValueOf(c.Cluster).Comparable() || c.Cluster == other.Cluster
+func shareMapper(earlier, later *Call) bool {
+	return !reflect.ValueOf(earlier.Cluster).Comparable() || earlier.Cluster == later.Cluster
 }
 
-// errorIfSameCluster returns conflict, unless c and the later call are for different clusters.
-// The conflict is about holder, a Namespace or CRD whose deletion would destroy retained data.
-//
-// Because data is at stake, both servers are asked for holder. The clusters differ if only one has
-// it, or if its UIDs differ. If the responses are inconclusive, the clients' configs decide.
-func (c *Call) errorIfSameCluster(ctx context.Context, later *Call, holder Want, conflict error) error {
-	if c.hasClusterOf(later) {
-		return conflict
-	}
-	if later.isApartFrom(c) {
-		return nil
-	}
+// knownToBeApart reports whether the later call has recorded that the earlier one is for another
+// cluster. Only the goroutine of the later call may ask.
+func knownToBeApart(earlier, later *Call) bool {
+	return slices.Contains(later.otherClusterCalls, earlier)
+}
 
-	likelyApart := serversDiffer(c.Client, later.Client)
-	ctx, cancel := comparisonContext(ctx, likelyApart)
-	defer cancel()
-	ourUID, ourErr := c.ReadUID(ctx, holder)
-	theirUID, theirErr := later.ReadUID(ctx, holder)
+// A clusterRelation says whether two calls write to the same cluster.
+type clusterRelation int
 
-	isOneObject := ourErr == nil && theirErr == nil && ourUID != "" && ourUID == theirUID
-	if likelyApart && !isOneObject {
-		later.otherClusterCalls = append(later.otherClusterCalls, c)
-		return nil
+const (
+	sameCluster    clusterRelation = iota // nothing tells the clusters apart
+	apartByConfig                         // the clients' configs differ, and no response contradicts them
+	apartByHolder                         // only one server has the holder, or its UIDs differ
+	unknownCluster                        // the configs do not settle it, and a read has failed
+)
+
+// compareClusters asks both servers for holder, a Namespace or a CRD, to find out whether they are
+// the same cluster. The error is that of the failed read if the result is unknownCluster.
+func (s siblings) compareClusters(ctx context.Context, holder Want) (clusterRelation, error) {
+	reads := s.readUIDs(ctx, holder, holder)
+	if reads.likelyApart && !reads.foundOneObject() {
+		return apartByConfig, nil
 	}
 
 	// The configs have not settled it, so both answers are needed.
-	for _, err := range []error{ourErr, theirErr} {
+	for _, err := range []error{reads.earlierErr, reads.laterErr} {
 		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("%w (if the sets are in different clusters, both clients must be able to get %s: %w)", conflict, holder, err)
+			return unknownCluster, err
 		}
 	}
 
-	onlyOneHasIt := (ourErr == nil) != (theirErr == nil)
-	if onlyOneHasIt || ourUID != theirUID {
-		return nil
+	onlyOneHasIt := (reads.earlierErr == nil) != (reads.laterErr == nil)
+	if onlyOneHasIt || reads.earlierUID != reads.laterUID {
+		return apartByHolder, nil
 	}
-	return conflict
+	return sameCluster, nil
 }
 
-// isSameObject reports whether ourChild and theirChild, which have the same name, are known to be
-// the same object. Equal names in two clusters are common, so the servers are asked only if it
-// matters for data: when just one of the calls has the rule Retain, which the other would undo.
-func (c *Call) isSameObject(ctx context.Context, later *Call, ourChild, theirChild Want) bool {
-	if c.hasClusterOf(later) {
-		return true
-	}
-	if ourChild.Retained == theirChild.Retained || slices.Contains(later.timedOutCalls, c) {
-		return false
-	}
+// uidReads holds the results of reading an object's UID through the clients of two calls.
+type uidReads struct {
+	earlierUID, laterUID types.UID
+	earlierErr, laterErr error
 
-	likelyApart := serversDiffer(c.Client, later.Client)
-	ctx, cancel := comparisonContext(ctx, likelyApart)
+	likelyApart bool // the clients' configs suggest different clusters
+	timedOut    bool // the reads have used up the short time that they get if likelyApart is set
+}
+
+// readUIDs sends two requests: one for each child, to the server of its call.
+func (s siblings) readUIDs(ctx context.Context, earlierChild, laterChild Want) uidReads {
+	reads := uidReads{likelyApart: serversDiffer(s.earlier.Client, s.later.Client)}
+	ctx, cancel := comparisonContext(ctx, reads.likelyApart)
 	defer cancel()
-	ourUID, ourErr := c.ReadUID(ctx, ourChild)
-	theirUID, theirErr := later.ReadUID(ctx, theirChild)
-	if likelyApart && ctx.Err() != nil {
-		later.timedOutCalls = append(later.timedOutCalls, c)
-	}
 
-	// Two empty UIDs prove nothing, because a fake client sets none.
-	return ourErr == nil && theirErr == nil && ourUID != "" && ourUID == theirUID
+	reads.earlierUID, reads.earlierErr = s.earlier.ReadUID(ctx, earlierChild)
+	reads.laterUID, reads.laterErr = s.later.ReadUID(ctx, laterChild)
+	reads.timedOut = reads.likelyApart && ctx.Err() != nil
+	return reads
 }
 
-// isApartFrom reports whether earlier has been found to be for another cluster than c.
-func (c *Call) isApartFrom(earlier *Call) bool { return slices.Contains(c.otherClusterCalls, earlier) }
+// foundOneObject reports whether both reads have returned the same object. Two empty UIDs prove
+// nothing, because a fake client sets none.
+func (r uidReads) foundOneObject() bool {
+	bothFound := r.earlierErr == nil && r.laterErr == nil
+	return bothFound && r.earlierUID != "" && r.earlierUID == r.laterUID
+}
 
 // comparisonContext returns the context for reading an object from both servers. If they are
 // probably different clusters, it has a short timeout, so that an unresponsive cluster cannot use

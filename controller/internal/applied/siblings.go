@@ -44,17 +44,43 @@ func (s siblings) check(ctx context.Context, laterChild Want) error {
 		if s.earlier.wouldDeleteAlong(earlierChild, laterChild) {
 			lossErr := fmt.Errorf("the child would be deleted with %s: %s",
 				earlierChild, s.earlier.howToProtect(earlierChild, laterChild))
-			return s.earlier.errorIfSameCluster(ctx, s.later, earlierChild, lossErr)
+			return s.confirmLoss(ctx, earlierChild, lossErr)
 		}
 
 		// The reverse: the later call has the holder of a child that the earlier call retains.
 		if s.later.wouldDeleteAlong(laterChild, earlierChild) {
 			lossErr := fmt.Errorf("%s would be deleted with this child: %s",
 				earlierChild, s.later.howToProtect(laterChild, earlierChild))
-			return s.earlier.errorIfSameCluster(ctx, s.later, laterChild, lossErr)
+			return s.confirmLoss(ctx, laterChild, lossErr)
 		}
 	}
 	return nil
+}
+
+// confirmLoss decides whether deleting holder would really destroy a retained child of the other
+// call, as lossErr says. It returns lossErr, unless the calls are for different clusters.
+func (s siblings) confirmLoss(ctx context.Context, holder Want, lossErr error) error {
+	if shareMapper(s.earlier, s.later) {
+		return lossErr
+	}
+	if knownToBeApart(s.earlier, s.later) {
+		return nil
+	}
+
+	relation, err := s.compareClusters(ctx, holder)
+	switch relation {
+	case apartByConfig:
+		// Record this, so that neither the checks of other children nor Calls.End ask again.
+		s.later.otherClusterCalls = append(s.later.otherClusterCalls, s.earlier)
+		return nil
+	case apartByHolder:
+		// This is not recorded, so other holders are still compared, and Calls.End protects them.
+		return nil
+	case unknownCluster:
+		return fmt.Errorf("%w (if the sets are in different clusters, both clients must be able to get %s: %w)", lossErr, holder, err)
+	default:
+		return lossErr
+	}
 }
 
 // checkShared returns an error if the two children are one object, which the sets cannot share.
@@ -63,9 +89,22 @@ func (s siblings) checkShared(ctx context.Context, earlierChild, laterChild Want
 		return nil
 	}
 
-	isOneObject := s.earlier.isSameObject(ctx, s.later, earlierChild, laterChild) // may send requests
-	if !isOneObject {
-		return nil
+	if !shareMapper(s.earlier, s.later) {
+		// Equal names in two clusters are common, so ask the servers only if data is at stake: when
+		// just one of the calls has the rule Retain, which the other would undo.
+		dataAtStake := earlierChild.Retained != laterChild.Retained
+		timedOutBefore := slices.Contains(s.later.timedOutCalls, s.earlier)
+		if !dataAtStake || timedOutBefore {
+			return nil
+		}
+
+		reads := s.readUIDs(ctx, earlierChild, laterChild)
+		if reads.timedOut {
+			s.later.timedOutCalls = append(s.later.timedOutCalls, s.earlier)
+		}
+		if !reads.foundOneObject() {
+			return nil
+		}
 	}
 	return fmt.Errorf("%w %q: pass it to only one of the sets", ErrShared, s.earlier.FieldOwner)
 }
