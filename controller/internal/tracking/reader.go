@@ -87,9 +87,7 @@ func (s *readSet[request]) track(ctx context.Context, read extension.Read, do fu
 	// w delivers no events from the removal of the kind's CRD until a while after its return.
 	wasWatching := !w.feed.IsRemoved()
 	if wasWatching {
-		// Tell the periodic check for removed kinds. It would otherwise miss a CRD that returns and
-		// is removed again between two of its turns.
-		w.wasRemoved.Store(false)
+		w.markPresent()
 	}
 
 	err = w.perform(read, do)

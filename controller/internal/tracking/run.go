@@ -49,7 +49,7 @@ type watch[request comparable] struct {
 	owns         []Owned
 	filters      []Filter
 	notes        index[*readSet[request]]
-	wasRemoved   atomic.Bool // the result of feed.IsRemoved at the last check
+	wasRemoved   atomic.Bool // used only by pollRemoval and markPresent
 }
 
 // WaitForSync implements source.Run. Nothing is watched before the first read.

@@ -132,13 +132,24 @@ func (r *run[request]) noticeRemovals() {
 	r.mu.Unlock()
 
 	for _, w := range watches {
-		removed := w.feed.IsRemoved()
-		wasRemoved := w.wasRemoved.Swap(removed)
-		if removed && !wasRemoved {
+		isNewRemoval := w.pollRemoval()
+		if isNewRemoval {
 			r.wake(&w.notes, func() {})
 		}
 	}
 }
+
+// pollRemoval records whether the kind of w is removed now, and reports whether it has been removed
+// since it was last seen to be present.
+func (w *watch[request]) pollRemoval() bool {
+	removed := w.feed.IsRemoved()
+	wasRemoved := w.wasRemoved.Swap(removed)
+	return removed && !wasRemoved
+}
+
+// markPresent records that a read has seen the kind of w installed. Without this, pollRemoval would
+// miss a CRD that returns and is removed again between two polls.
+func (w *watch[request]) markPresent() { w.wasRemoved.Store(false) }
 
 // wake queues all readers in notes. It calls forget and collects the readers in one critical
 // section, so that no note can be added in between.
