@@ -98,16 +98,29 @@ func (rc resourceCondition) isNewWithoutReady(ctx context.Context, saved metav1.
 	return calls.hadNoStatus || isCreation
 }
 
-// stall records the reason of a Stalled error in the condition, if the condition exists.
-func (rc resourceCondition) stall(reason string) {
+// The methods below encode a state in the reason or the message of the condition, and
+// external.StateOf decodes it. They do nothing if the condition is missing.
+
+// markCreationRejected changes the state from Sent to Rejected. reason is that of the Stalled error
+// to report while the creation is pending.
+func (rc resourceCondition) markCreationRejected(reason string) {
 	condition := meta.FindStatusCondition(*rc.conditions(), rc.name)
 	if condition != nil {
 		condition.Reason = reason
 	}
 }
 
-// explain sets the message of the condition, if the condition exists.
-func (rc resourceCondition) explain(message string) {
+// markRequestFailed records the error of a creation or a deletion that may still take effect. For a
+// deletion, that changes the state from Deleted to NotDeleted.
+func (rc resourceCondition) markRequestFailed(err error) {
+	rc.setMessage("the request has failed, but may still take effect: " + err.Error())
+}
+
+// markDeletionAccepted clears the error of an earlier deletion, which changes the state from
+// NotDeleted to Deleted.
+func (rc resourceCondition) markDeletionAccepted() { rc.setMessage("") }
+
+func (rc resourceCondition) setMessage(message string) {
 	condition := meta.FindStatusCondition(*rc.conditions(), rc.name)
 	if condition != nil {
 		condition.Message = message
