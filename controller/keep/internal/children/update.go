@@ -30,7 +30,7 @@ import (
 //     it. It may be given up after repeated conflicts.
 
 // updateOrRepair updates the child. If the server rejects that, it tries to repair or replace it.
-func (a *applier) updateOrRepair(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
+func (a *attempt) updateOrRepair(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
 	err := a.update(ctx, current, state, mode)
 	if rejection.Is(err) {
 		err = a.handleRejection(ctx, current, err)
@@ -49,7 +49,7 @@ func (a *applier) updateOrRepair(ctx context.Context, current client.Object, sta
 }
 
 // update applies the child over current, and fills the caller's object with the response.
-func (a *applier) update(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
+func (a *attempt) update(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
 	body, err := a.bodyFor(current, state)
 	if err != nil {
 		return err
@@ -87,10 +87,10 @@ func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructu
 //
 // The garbage collector may just have orphaned the child, by removing its reference to a deleted
 // owner. An apply without a lock would bring that reference back, and the child would be deleted.
-func (a *applier) lockFor(current client.Object) string {
+func (a *attempt) lockFor(current client.Object) string {
 	// A retained child gets no such reference. It needs the lock only if changes are recorded for
 	// OnChange: after a stale read, somebody else's write would be reported as ours.
-	mayMisreportChange := a.writer.changes != nil && a.isAttemptFromCache()
+	mayMisreportChange := a.writer.changes != nil && a.fromCache
 	if a.rules.Retain && !mayMisreportChange {
 		return noLock
 	}
@@ -98,7 +98,7 @@ func (a *applier) lockFor(current client.Object) string {
 	// With the lock, a child whose status changes all the time might never be updated. So the last
 	// attempt takes the risk, unless data could be lost.
 	hasData := kinds.HoldsData(a.Kind) || a.Kind == kinds.Secret
-	if a.isLastAttempt() && !hasData {
+	if a.isLast && !hasData {
 		return noLock
 	}
 	return current.GetResourceVersion()
@@ -107,7 +107,7 @@ func (a *applier) lockFor(current client.Object) string {
 // restoreEmptied applies the child a second time if the server has stored null where the manifest
 // has an object. That happens when an apply removes the last field of an object in the free-form
 // JSON of a custom resource.
-func (a *applier) restoreEmptied(ctx context.Context) error {
+func (a *attempt) restoreEmptied(ctx context.Context) error {
 	// The first apply has filled the caller's object with what is stored now.
 	content, err := jsontree.Of(a.object)
 	if err != nil {
@@ -125,7 +125,7 @@ func (a *applier) restoreEmptied(ctx context.Context) error {
 }
 
 // applyInPlace applies body over current, and fills current with the response.
-func (a *applier) applyInPlace(ctx context.Context, current client.Object, body *unstructured.Unstructured) error {
+func (a *attempt) applyInPlace(ctx context.Context, current client.Object, body *unstructured.Unstructured) error {
 	old := a.writer.remember(current)
 	sent, err := a.writer.apply(ctx, current, body, a.lockFor(current), alwaysSend)
 	if sent && err == nil {
