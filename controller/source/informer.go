@@ -78,13 +78,13 @@ func (is *TypedInformer[object, request]) StartRun(ctx context.Context, queue wo
 	if err != nil {
 		return nil, err
 	}
-	done, ending := make(chan struct{}), endingOf(ctx, is.String())
+	done, onStop := make(chan struct{}), newStopPolicy(ctx, is.String())
 	informer := is.Informer // the program may set the field for the next start
 	go func() {
 		defer close(done)
-		ending.wait(ctx, informer, registration)
+		onStop.wait(ctx, informer, registration)
 		removeHandler(ctx, informer, registration)
-		ending.report(ctx)
+		onStop.report(ctx)
 	}()
 	return simpleRun{done: done, ends: true, wait: func(context.Context) error {
 		// An informer that was stopped before it ran still accepts handlers.

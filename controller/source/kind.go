@@ -111,8 +111,8 @@ func newKind[object client.Object, request comparable](
 	if queuer, ok := h.(sources.OwnerQueuer); ok && len(predicates) == 0 {
 		k.owner = queuer.QueuedOwner()
 	}
-	end := cacheEndOf(from)
-	k.stopped = end.isCertain
+	detector := newCacheStopDetector(from)
+	k.stopped = detector.stoppedForGood
 	k.validate = func() error {
 		switch {
 		case apiutil.IsNil(obj):
@@ -128,10 +128,10 @@ func newKind[object client.Object, request comparable](
 		if optional {
 			markOptional(from, obj) // again, because the type may have entered the scheme meanwhile
 		}
-		r := &kindRun{ending: endingOf(ctx, k.name), typeName: typeName(obj), synced: make(chan struct{}), done: make(chan struct{})}
+		r := &kindRun{onStop: newStopPolicy(ctx, k.name), typeName: typeName(obj), synced: make(chan struct{}), done: make(chan struct{})}
 		r.handler.optional = optional
 		r.handler.informerHandler = delivery.New(ctx, k.name, h, predicates, queue)
-		go r.run(ctx, end, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
+		go r.run(ctx, detector, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
 		return r, nil
 	}
 	return k
@@ -148,7 +148,7 @@ const (
 
 // kindRun is one run of a Kind. Its method run is the goroutine.
 type kindRun struct {
-	ending   ending
+	onStop   stopPolicy
 	typeName string
 	handler  progress
 	synced   chan struct{} // closed when the handler got all initial objects, or an optional kind is missing
@@ -164,21 +164,21 @@ func (r *kindRun) EndsWithDone() bool    { return true }
 
 // run gets the informer, adds the handler, and removes it when the context or the informer
 // ends. If the informer cannot list its objects, the informer logs the reason.
-func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Informer, error)) {
+func (r *kindRun) run(ctx context.Context, detector cacheStopDetector, get func() (cache.Informer, error)) {
 	defer close(r.done)
-	defer r.ending.report(ctx)
+	defer r.onStop.report(ctx)
 	logger := log.FromContext(ctx)
 	var lastLog time.Time
 	var synced sync.Once
 	began, logInterval := time.Now(), minLogInterval
 	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
-		if end.isCertain() {
+		if detector.stoppedForGood() {
 			r.fail(sources.ErrStopped)
 			return
 		}
 
 		informer, registration, err := r.register(logger, get)
-		if err != nil && end.hasStopped() {
+		if err != nil && detector.hasStopped() {
 			err = fmt.Errorf("%w: %w", sources.ErrStopped, err)
 		}
 		r.mu.Lock()
@@ -189,10 +189,10 @@ func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Infor
 		case err == nil:
 			r.deliver(ctx, informer, registration, func() { synced.Do(func() { close(r.synced) }) })
 			return
-		case end.hasStopped() && !r.waitsForWrapper(end, err, time.Since(began)):
+		case detector.hasStopped() && !r.waitsForWrapper(detector, err, time.Since(began)):
 			r.fail(sources.ErrStopped)
 			return
-		case errors.Is(err, errUnlisted) && !end.hasStopped():
+		case errors.Is(err, errUnlisted) && !detector.hasStopped():
 			r.fail(err)
 			return
 		}
@@ -214,9 +214,9 @@ func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Infor
 }
 
 // waitsForWrapper reports whether to try again after err, although the source's first cache has stopped.
-func (r *kindRun) waitsForWrapper(end cacheEnd, err error, waited time.Duration) bool {
+func (r *kindRun) waitsForWrapper(detector cacheStopDetector, err error, waited time.Duration) bool {
 	mayStayMissing := r.handler.optional && meta.IsNoMatchError(err) // in a new cache too
-	return end.wrapped && r.ending.setup && (waited < wrapperPatience || mayStayMissing)
+	return detector.wrapped && r.onStop.setup && (waited < wrapperPatience || mayStayMissing)
 }
 
 var errUnlisted = errors.New("the informer was stopped before it had listed the objects")
@@ -246,9 +246,9 @@ func (r *kindRun) register(
 
 // deliver lets the handler get events until ctx or the informer ends.
 func (r *kindRun) deliver(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration, synced func()) {
-	if waitForHandler(ctx, registration, stopOf(informer, registration)) {
+	if waitForHandler(ctx, registration, informerStopped(informer, registration)) {
 		synced()
-		r.ending.wait(ctx, informer, registration)
+		r.onStop.wait(ctx, informer, registration)
 	}
 	removeHandler(ctx, informer, registration)
 	if ctx.Err() == nil {

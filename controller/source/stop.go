@@ -20,27 +20,27 @@ import (
 // stopped cache. A setup watch is one that was added while its controller was not running.
 const wrapperPatience = 30 * time.Second
 
-// A cacheEnd detects whether the cache that a source was created with has stopped.
-type cacheEnd struct {
+// A cacheStopDetector tells whether the cache that a source was created with has stopped.
+type cacheStopDetector struct {
 	cache   extension.StoppableCache // nil if the cache cannot report that it has stopped
 	wrapped bool                     // the source was given a wrapper around the cache
 }
 
-func cacheEndOf(c cache.Cache) cacheEnd {
+func newCacheStopDetector(c cache.Cache) cacheStopDetector {
 	stoppable, _ := embedded.Find[extension.StoppableCache](c)
 	_, direct := c.(extension.StoppableCache)
-	return cacheEnd{cache: stoppable, wrapped: !direct}
+	return cacheStopDetector{cache: stoppable, wrapped: !direct}
 }
 
-func (e cacheEnd) hasStopped() bool { return e.cache != nil && e.cache.CacheHasStopped() }
+func (d cacheStopDetector) hasStopped() bool { return d.cache != nil && d.cache.CacheHasStopped() }
 
-// isCertain reports whether the source has lost its cache for good. That is never certain with a
-// wrapper, which may have switched to another cache.
-func (e cacheEnd) isCertain() bool { return !e.wrapped && e.hasStopped() }
+// stoppedForGood reports whether the source has lost its cache for good. That is never certain with
+// a wrapper, which may have switched to another cache.
+func (d cacheStopDetector) stoppedForGood() bool { return !d.wrapped && d.hasStopped() }
 
-// stopOf returns a channel that is closed when informer stops. It returns nil, which blocks for
-// ever, if neither the informer nor the registration offers one.
-func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
+// informerStopped returns a channel that is closed when informer stops. It returns nil, which
+// blocks forever, if neither the informer nor the registration offers one.
+func informerStopped(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
 	if stoppable, ok := embedded.Find[extension.StoppableInformer](informer); ok {
 		return stoppable.InformerStopped()
 	}
@@ -50,43 +50,53 @@ func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandle
 	return nil
 }
 
-// An ending decides how one run of a source reacts when its cache or informer stops.
-type ending struct {
+// A stopPolicy decides how one run of a source reacts when its cache or informer stops.
+type stopPolicy struct {
 	name  string // the source's name, for the log
 	setup bool   // the source is a setup watch
 }
 
-func endingOf(ctx context.Context, name string) ending { return ending{name, sources.IsSetup(ctx)} }
+func newStopPolicy(ctx context.Context, name string) stopPolicy {
+	return stopPolicy{name: name, setup: sources.IsSetup(ctx)}
+}
 
 // wait blocks for as long as the handler should stay registered: normally until ctx ends or the
 // informer stops.
-func (e ending) wait(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
+func (p stopPolicy) wait(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
 	select {
 	case <-ctx.Done():
-	case <-stopOf(informer, registration):
+	case <-informerStopped(informer, registration):
 	}
-	if _, ours := informer.(extension.StoppableInformer); ours || !e.setup {
+	if _, ours := informer.(extension.StoppableInformer); ours || !p.setup {
 		return
 	}
 
 	// This is a setup watch on an informer that may be a wrapper, which could move the handler to a
 	// new informer. Keep the handler, but log an error if the informer stays stopped.
-	if outlasts(ctx, wrapperPatience) && informer.IsStopped() {
-		e.report(ctx)
+	if !sleep(ctx, wrapperPatience) {
+		return
+	}
+	if informer.IsStopped() {
+		p.report(ctx)
 	}
 	<-ctx.Done()
 }
 
-// report logs an error if a setup watch has stopped while its controller is still running. It first
-// waits a moment, because the program may be stopping the controller too.
-func (e ending) report(ctx context.Context) {
-	if e.setup && outlasts(ctx, 100*time.Millisecond) {
-		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource no longer receives events", "source", e.name)
+// report logs an error if a setup watch has stopped while its controller is still running.
+func (p stopPolicy) report(ctx context.Context) {
+	if !p.setup {
+		return
 	}
+
+	// Wait a moment, because the program may be stopping the controller too.
+	if !sleep(ctx, 100*time.Millisecond) {
+		return
+	}
+	log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource no longer receives events", "source", p.name)
 }
 
-// outlasts reports whether ctx is still active after d. It blocks until that is known.
-func outlasts(ctx context.Context, d time.Duration) bool {
+// sleep waits for d and returns true, or returns false as soon as ctx ends.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
