@@ -52,7 +52,7 @@ type leaderLease struct {
 	seen sighting
 
 	// seconds is the leaseDurationSeconds of the stored lease, or 0 if the lease must be read
-	// first.
+	// first (see hasJoined).
 	seconds int32
 
 	// renewedAt is when the last successful renewal was sent.
@@ -71,19 +71,31 @@ func (l *leaderLease) coversUntil() time.Time {
 
 // hold acquires or renews the leader's lease for all replicas with shards. If a replica without
 // shards is the leader, hold leaves the lease alone and returns the identity of that replica.
-func (l *leaderLease) hold(ctx context.Context) (leader string, err error) {
+func (l *leaderLease) hold(ctx context.Context) (otherLeader string, err error) {
 	sentAt := time.Now()
-	if l.seconds == 0 || l.renew(ctx) != nil {
-		// The state of the lease is unknown, so start over by reading it.
-		l.seconds = 0
-		if leader, err = l.acquire(ctx); leader != "" || err != nil {
-			return leader, err
+	if l.hasJoined() {
+		renewErr := l.renew(ctx)
+		if renewErr == nil {
+			l.renewedAt.Store(&sentAt)
+			return "", nil
 		}
+
+		// The holder or the duration may have changed, so start over by reading the lease. If the
+		// problem lasts, acquire reports it.
+		l.seconds = 0
 	}
 
-	l.renewedAt.Store(&sentAt)
-	return "", nil
+	otherLeader, err = l.acquire(ctx)
+	acquired := err == nil && otherLeader == ""
+	if acquired {
+		l.renewedAt.Store(&sentAt)
+	}
+	return otherLeader, err
 }
+
+// hasJoined reports whether this replica has read the lease and found it held by the replicas with
+// shards, so that it can try a renewal without reading it again.
+func (l *leaderLease) hasJoined() bool { return l.seconds != 0 }
 
 // renew sets the renewTime, provided that the replicas with shards still hold the lease, and its
 // duration is still l.seconds.
@@ -101,12 +113,13 @@ func (l *leaderLease) renew(ctx context.Context) error {
 // acquire reads the lease, and takes it for the replicas with shards if it is missing, free or
 // expired. If other replicas with shards hold it, acquire joins them. If a replica without shards
 // holds it, acquire returns the identity of that replica.
-func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
+func (l *leaderLease) acquire(ctx context.Context) (otherLeader string, err error) {
 	lease := l.empty()
 	err = l.client.Get(ctx, l.key, lease)
 	if client.IgnoreNotFound(err) != nil {
 		return "", err
 	}
+	exists := err == nil
 
 	// client-go's leader election compares renewal times in whole seconds. If two renewals fall
 	// into the same second, a waiting replica counts from the first one, and would take over up to
@@ -133,7 +146,7 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	spec.HolderIdentity = new(routing.AllReplicas)
 	spec.LeaseDurationSeconds = &minSeconds
 	spec.RenewTime = new(metav1.NowMicro())
-	if apierrors.IsNotFound(err) {
+	if !exists {
 		lease.Labels = maps.Clone(l.labels)
 		return "", l.client.Create(ctx, lease)
 	}
@@ -150,22 +163,29 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 // and the new replica must acquire the lease like any other.
 func (l *leaderLease) release(ctx context.Context, others *leases) error {
 	lease := l.empty()
-	if err := l.client.Get(ctx, l.key, lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") != routing.AllReplicas {
+	if err := l.client.Get(ctx, l.key, lease); err != nil {
 		return client.IgnoreNotFound(err)
+	}
+	if ptr.Deref(lease.Spec.HolderIdentity, "") != routing.AllReplicas {
+		return nil
 	}
 
 	list, err := others.list(ctx)
-	if err != nil || slices.ContainsFunc(list.Items, func(other coordinationv1.Lease) bool {
-		return ptr.Deref(other.Spec.HolderIdentity, "") != ""
-	}) {
+	if err != nil {
 		return err
+	}
+	isHeld := func(other coordinationv1.Lease) bool { return ptr.Deref(other.Spec.HolderIdentity, "") != "" }
+	if slices.ContainsFunc(list.Items, isHeld) {
+		return nil
 	}
 
-	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds = new(""), new(int32(1))
-	if err := l.client.Update(ctx, lease); !apierrors.IsConflict(err) {
-		return err
+	lease.Spec.HolderIdentity = new("")
+	lease.Spec.LeaseDurationSeconds = new(int32(1))
+	err = l.client.Update(ctx, lease)
+	if apierrors.IsConflict(err) {
+		return nil // another replica has written the lease since the Get
 	}
-	return nil
+	return err
 }
 
 func (l *leaderLease) empty() *coordinationv1.Lease {
