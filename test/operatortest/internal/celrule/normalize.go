@@ -24,7 +24,7 @@ func normalize(rule string) string {
 	rule = stringLiteral.ReplaceAllString(strings.Join(strings.Fields(rule), " "), "''")
 	rule = indexOrValue.ReplaceAllString(strings.ReplaceAll(rule, ".?", "."), "")
 
-	// Go backwards, because a later macro can use or hide the variable of an earlier one.
+	// Work backwards, because a later macro can use or shadow an earlier one's variable.
 	for _, macro := range slices.Backward(listMacro.FindAllStringSubmatchIndex(rule, -1)) {
 		before, after := rule[:macro[0]], rule[macro[1]:]
 		list, variable := rule[macro[2]:macro[3]], rule[macro[4]:macro[5]]

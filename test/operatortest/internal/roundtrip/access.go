@@ -20,7 +20,7 @@ func (f field) isNumber() bool {
 	return f.schema.Type == "integer" || f.schema.Type == "number"
 }
 
-// setAll gives each field the JSON value. As in a JSON merge patch, nil removes the field.
+// setAll sets every field to the JSON value. As in a JSON merge patch, nil removes the field.
 func setAll(fields []field, value any) {
 	for _, f := range fields {
 		if value == nil {
@@ -31,8 +31,8 @@ func setAll(fields []field, value any) {
 	}
 }
 
-// isRejection reports whether err says that the conversion has refused an object. Any other error
-// means that the request has failed, as when the webhook does not answer.
+// isRejection reports whether err means that the conversion refused an object. Any other error
+// means that the request itself failed, for example because the webhook did not answer.
 func isRejection(err error) bool {
 	var rejection Rejection
 	return errors.As(err, &rejection)

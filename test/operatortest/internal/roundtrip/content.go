@@ -11,10 +11,10 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// The elements of a field are the items of its list or the values of its map, at any depth. Any
-// other field has its value as its only element.
+// The elements of a list or map field are its items or values, at any depth. For any other field,
+// the only element is the value itself.
 
-// A shape says what the elements of a field are.
+// A shape classifies the elements of a field.
 type shape int
 
 const (
@@ -57,8 +57,8 @@ func innerSchema(schema *apiextensionsv1.JSONSchemaProps) *apiextensionsv1.JSONS
 	return nil
 }
 
-// setElements replaces each element of the field. An empty list or map gets one element. A map keeps
-// its keys, because the conversion may know only those of the sample.
+// setElements replaces each element of the field, adding one to an empty list or map. Map keys are
+// preserved, because the conversion may know only the sample's keys.
 func (f field) setElements(element any) {
 	f.object[f.name] = withElements(f.value(), &f.schema, element)
 }
@@ -98,8 +98,9 @@ func (f field) isSet() bool {
 	return f.hasContent() || (f.shape() == emptyStructShape && f.hasObject())
 }
 
-// hasSurvived reports whether the field has anything left of a made-up value. For free-form JSON,
-// even {} is enough: that remains if the conversion parses the JSON, and ignores a made-up key.
+// hasSurvived reports whether any trace of a made-up value remains in the field. For free-form JSON
+// even {} counts, because that is what remains if the conversion parses the JSON and ignores a
+// made-up key.
 func (f field) hasSurvived() bool {
 	return f.isSet() || (f.shape() == freeFormShape && f.hasObject())
 }

@@ -13,16 +13,17 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
-// isDerived reports whether the conversion computes the Boolean at path from other fields, as a CEL
-// rule entitles it to. sent is an object whose false at path has come back as true.
+// isDerived reports whether the conversion computes the Boolean at path from other fields, which a
+// CEL rule can make legitimate. sent is an object whose false at path came back as true.
 //
-// For example, under the rule self.tls == has(self.secret), the other version needs no field tls.
-// The conversion can set tls to true whenever there is a secret. An object with tls: false and a
-// secret then comes back with tls: true. That is no bug, because the rule forbids such an object.
+// For example, given the rule self.tls == has(self.secret), the other version needs no tls field,
+// because the conversion can set tls to true whenever there is a secret. An object with tls: false
+// and a secret then comes back with tls: true, but that is not a bug, since the rule forbids the
+// object.
 //
-// This package does not evaluate rules, so it recognizes the case by two experiments.
+// This package does not evaluate rules, so it detects the case with two experiments.
 func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, path string) (bool, error) {
-	// There are several fields at path if it leads into a list or a map. They share one schema.
+	// A path into a list or map can match several fields, but they share one schema.
 	sentFields := presentFields(sent, t.own)[path]
 	candidate := sentFields[0]
 	if candidate.schema.Type != "boolean" {
@@ -34,8 +35,8 @@ func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, pa
 		return replacement(gotFields, len(sentFields)) == nil
 	}
 
-	// First, convert without defaults. If false survives now, then a default has replaced it, and
-	// the conversion has not computed it.
+	// First, convert without defaults. If false now survives, it was replaced by a default rather than
+	// computed by the conversion.
 	_, got, err := t.withoutDefaults(ctx, sent)
 	if err != nil {
 		return false, ignoreRejection(err)
@@ -44,8 +45,8 @@ func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, pa
 		return false, nil
 	}
 
-	// Second, turn off the other fields of the rule, such as the secret. If false survives with one
-	// of these objects, then it follows those fields.
+	// Second, turn off the other fields in the rule, such as the secret. If false survives in one of
+	// these variants, the Boolean is derived from those fields.
 	for _, variant := range t.withRelatedFieldsOff(sent, candidate) {
 		got, err := convertThrough(ctx, t.convert, variant, t.other, t.own)
 		if isRejection(err) {
@@ -61,12 +62,12 @@ func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, pa
 	return false, nil
 }
 
-// withRelatedFieldsOff returns copies of sent, each of which tries one value for one of the fields
+// withRelatedFieldsOff returns copies of sent, each trying one "off" value for one of the fields
 // that a rule equates with derived.
 //
-// A field keeps its last value in all later copies. Under the rule
-// self.tls == (has(self.issuer) || has(self.secret)), the first copy thus lacks the issuer, and the
-// second lacks both fields. Only that second copy may have tls: false.
+// The changes accumulate, so a field keeps its last value in all later copies. Given the rule
+// self.tls == (has(self.issuer) || has(self.secret)), the first copy lacks the issuer and the
+// second lacks both fields. Only the second allows tls: false.
 func (t trip) withRelatedFieldsOff(sent *unstructured.Unstructured, derived field) []*unstructured.Unstructured {
 	// These fields point into draft, so setting one of them modifies draft.
 	draft := sent.DeepCopy()
@@ -94,12 +95,12 @@ func (f field) valuesForOff() []any {
 	var values []any
 	switch allowed := enum.Values(&f.schema); {
 	case len(allowed) > 0:
-		// The schema does not say which value means off. It may be "Disabled" or "None".
+		// Try every value, because the schema does not say which one, such as "None", means off.
 		for _, value := range allowed {
 			values = append(values, decode(value))
 		}
 	case f.schema.Type == "boolean":
-		// The field may be called "enabled" or "insecure".
+		// Try both values, because the field may be called "enabled" or "insecure".
 		values = append(values, true, false)
 	case f.isNumber() && !f.mayForbidZero():
 		values = append(values, f.zero())

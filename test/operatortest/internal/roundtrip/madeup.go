@@ -12,8 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
-// madeUpValues returns the values to try for the elements of the field. It is enough that one of
-// them survives. A struct lacks the fields whose paths are in except.
+// madeUpValues returns the values to try for the field's elements, only one of which needs to
+// survive. Structs omit the fields whose paths are in except.
 func (b blankField) madeUpValues(except []string) []any {
 	values := madeUpElements(&b.schema, b.path, except)
 
@@ -37,8 +37,8 @@ func madeUpElements(schema *apiextensionsv1.JSONSchemaProps, path string, except
 	return slices.DeleteFunc(madeUpScalars(elementSchema(schema)), isBlank)
 }
 
-// madeUpStructs returns structs with all of their fields. The first struct has the first value of
-// each field, the second struct the second value, and so on.
+// madeUpStructs returns fully populated structs. The first struct uses each field's first value,
+// the second struct its second value, and so on.
 func madeUpStructs(schema *apiextensionsv1.JSONSchemaProps, path string, except []string) []any {
 	const count = 4 // enough to reach the largest number
 	structs := make([]any, count)
@@ -60,8 +60,8 @@ func madeUpStructs(schema *apiextensionsv1.JSONSchemaProps, path string, except 
 	return structs
 }
 
-// madeUpScalars returns values of the type that schema asks for. Some are large, so that they do
-// not become 0 in a conversion to a coarser unit, such as days or GiB.
+// madeUpScalars returns values of the schema's type. Some are large, so that converting them to a
+// coarser unit, such as days or GiB, does not round them to 0.
 func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 	var values []any
 	switch allowed := enum.Values(schema); {
@@ -74,9 +74,9 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 		values = []any{true}
 
 	case schema.Type == "integer", schema.Type == "number":
-		// There is a large number for each of int16, int32 and int64. An int32 has two, because it
-		// takes two results to tell a rounded number from a constant. The second comes late, because
-		// madeUpStructs takes only the first four values.
+		// Include a large number for each of int16, int32 and int64. There are two for int32, because it
+		// takes two results to tell a rounded number from a constant. The second is listed late, because
+		// madeUpStructs uses only the first four values.
 		for _, number := range []float64{1, 1 << 14, 1 << 30, 1 << 50, 2e9, -1} {
 			values = append(values, asDecoded(withinBounds(number, schema)))
 		}
@@ -95,8 +95,8 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 	return values
 }
 
-// validFirst returns the texts, starting with those that match pattern. A conversion may trust the
-// pattern, and panic at any other text, as resource.MustParse does.
+// validFirst orders texts so that those matching pattern come first, because a conversion may trust
+// the pattern and panic on anything else, as resource.MustParse does.
 func validFirst(pattern string, texts ...string) []any {
 	var valid, invalid []any
 	for _, text := range texts {
@@ -109,7 +109,7 @@ func validFirst(pattern string, texts ...string) []any {
 	return append(valid, invalid...)
 }
 
-// withinBounds returns number, or else the minimum or maximum of schema that it exceeds.
+// withinBounds clamps number to the schema's minimum and maximum.
 func withinBounds(number float64, schema *apiextensionsv1.JSONSchemaProps) float64 {
 	if schema.Minimum != nil {
 		number = max(number, *schema.Minimum)
@@ -120,8 +120,8 @@ func withinBounds(number float64, schema *apiextensionsv1.JSONSchemaProps) float
 	return number
 }
 
-// asDecoded returns number with the type that it has in a decoded object, so that it can be
-// compared with what a conversion returns.
+// asDecoded converts number to the type that it would have in a decoded object, so that it can be
+// compared with a conversion's result.
 func asDecoded(number float64) any {
 	if whole := int64(number); float64(whole) == number {
 		return whole

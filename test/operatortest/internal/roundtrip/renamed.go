@@ -12,15 +12,15 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// changedByOtherDefaults returns a line for each value that is lost to a default of the other
-// version, even if the field has another name there.
+// changedByOtherDefaults returns a line for each value that a default of the other version
+// overwrites, even if the field has a different name there.
 //
-// For example, a conversion turns retain: true into wipe: false. Go omits that false, and the API
-// server fills in the default of wipe, which is true. The object comes back without retain.
+// For example, a conversion turns retain: true into wipe: false. Go omits the false, so the API
+// server applies wipe's default of true, and the object comes back without retain.
 //
-// Only the conversion knows that retain and wipe belong together. So this function uses probes:
-// each converts an object with and without the defaults, and reports what survives only without
-// them.
+// Because only the conversion knows that retain and wipe belong together, this function uses
+// probes. Each converts an object with and without the defaults, and reports the values that
+// survive only without them.
 func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.Unstructured) ([]string, error) {
 	if !t.other.Storage && !t.other.Served {
 		return nil, nil // no object is written in that version, so its defaults are never applied
@@ -45,9 +45,9 @@ func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.U
 			probes = append(probes, t.fieldProbe(variant, path))
 		}
 
-		// The probe of the whole object has left out some defaults, which can still replace a true.
-		// For example, paused: true may become replicas: 0, and then get the default of 1. Skip
-		// this after a finding above, which would often be reported a second time.
+		// The whole-object probe skips some defaults that can still overwrite a true value. For example,
+		// "paused: true" may become "replicas: 0", which is then defaulted to 1. Check for this only if
+		// that probe found nothing, or the same loss would often be reported twice.
 		if filledIsIntact && f.value() == true && !f.dependsOnOthers() {
 			probes = append(probes, t.fieldProbe(filled, path))
 		}
@@ -77,8 +77,8 @@ func (t trip) renamedFields(filled *unstructured.Unstructured) map[string]field 
 	return renamed
 }
 
-// otherValueToTry returns a second value for a Boolean or a number: the negation, or 0. ok is false
-// if that value may be invalid, or is tried anyway.
+// otherValueToTry returns a second value to test: the negation of a Boolean, or 0 for a number. ok
+// is false if that value may be invalid or is already tested elsewhere.
 func (f field) otherValueToTry() (value any, ok bool) {
 	// A conversion need not preserve a value that no user can write.
 	if len(f.schema.Enum) > 0 || f.mayForbidZero() || f.dependsOnOthers() {
@@ -105,8 +105,9 @@ func (f field) otherValueToTry() (value any, ok bool) {
 
 // wholeObjectProbe looks for any value of sent that is lost or changed.
 //
-// It applies only the defaults that can replace false or 0. Others may rightly change a value: if
-// the other version has a field tag with a default, the image "nginx" comes back as "nginx:latest".
+// It applies only the defaults that can replace false or 0, because others may legitimately change
+// a value. For example, if the other version has a tag field with a default, the image "nginx"
+// comes back as "nginx:latest".
 func wholeObjectProbe(sent *unstructured.Unstructured) probe {
 	return probe{
 		sent:           sent,
@@ -117,8 +118,8 @@ func wholeObjectProbe(sent *unstructured.Unstructured) probe {
 	}
 }
 
-// fieldProbe looks only at the Boolean or number at path, which must be true, false or 0 in sent.
-// It applies all defaults, because it does not notice what they do to other fields.
+// fieldProbe checks only the Boolean or number at path, which must be true, false or 0 in sent. It
+// can apply all defaults, because it ignores their effect on other fields.
 func (t trip) fieldProbe(sent *unstructured.Unstructured, path string) probe {
 	sentFields := presentFields(sent, t.own)[path]
 	return probe{
@@ -130,9 +131,8 @@ func (t trip) fieldProbe(sent *unstructured.Unstructured, path string) probe {
 	}
 }
 
-// describeChange compares the fields at one path before and after a trip. It returns one line if
-// their meaning has changed, and none otherwise. A false or a 0 that comes back omitted has the
-// same meaning.
+// describeChange compares the fields at one path before and after a trip, and returns one line if
+// their meaning changed. A false or 0 that comes back omitted does not count as a change.
 func describeChange(sent, got []field) []string {
 	first := sent[0]
 

@@ -14,18 +14,18 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
-// otherSettings returns variants of b.start in which the field may apply, if it does not in b.start
-// itself. The first lacks the optional fields, one of which may be an alternative to the field.
-// The second has every feature enabled. Each of the others has another value for one Boolean or
-// enum, such as "enabled" or "type".
+// otherSettings returns variants of b.start in which the field may take effect even if it does not
+// in b.start. The first omits the optional fields, since one of them may be an alternative to this
+// field. The second enables every feature. Each of the rest changes one Boolean or enum, such as
+// "enabled" or "type".
 func (b blankField) otherSettings() []*unstructured.Unstructured {
 	variants := []*unstructured.Unstructured{b.withoutOptionalFields(), b.withOtherBooleansTrue()}
 	return append(variants, b.withOneSettingChanged(b.start, b.mayDependOn)...)
 }
 
-// rareSettings is like otherSettings, for conditions that fewer conversions have: another number
-// must be set, or an enum of another struct must have a certain value. A number or an enum may also
-// matter only while a feature is enabled.
+// rareSettings is like otherSettings, but covers less common conditions: that another number is
+// set, or that an enum in another struct has a certain value. It also tries these with every
+// feature enabled, since a number or enum may matter only then.
 func (b blankField) rareSettings() []*unstructured.Unstructured {
 	var variants []*unstructured.Unstructured
 	for _, object := range []*unstructured.Unstructured{b.start, b.withOtherBooleansTrue()} {
@@ -46,8 +46,8 @@ func withoutDuplicates(objects []*unstructured.Unstructured) []*unstructured.Uns
 	return distinct
 }
 
-// withOneSettingChanged returns a copy of object for each other value of each selected field, apart
-// from the field of b.
+// withOneSettingChanged returns a copy of object for each alternative value of each selected field,
+// other than b itself.
 func (b blankField) withOneSettingChanged(object *unstructured.Unstructured, isSelected func(field) bool) []*unstructured.Unstructured {
 	var variants []*unstructured.Unstructured
 	fields := fieldsByPath(object.Object, b.trip.own)
@@ -69,8 +69,8 @@ func (b blankField) withOneSettingChanged(object *unstructured.Unstructured, isS
 	return variants
 }
 
-// withoutOptionalFields returns a copy of b.start that has only the field of b, and those fields
-// that every object has.
+// withoutOptionalFields returns a copy of b.start that keeps only b and the fields that are always
+// present.
 func (b blankField) withoutOptionalFields() *unstructured.Unstructured {
 	object := b.start.DeepCopy()
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
@@ -82,7 +82,7 @@ func (b blankField) withoutOptionalFields() *unstructured.Unstructured {
 	return object
 }
 
-// withOtherBooleansTrue returns a copy of b.start with true for each false, apart from that of b.
+// withOtherBooleansTrue returns a copy of b.start in which every false, except b's, is true.
 func (b blankField) withOtherBooleansTrue() *unstructured.Unstructured {
 	object := b.start.DeepCopy()
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
@@ -95,8 +95,8 @@ func (b blankField) withOtherBooleansTrue() *unstructured.Unstructured {
 	return object
 }
 
-// withOtherNumbersSet returns a copy of object in which each 0 is a small number, apart from that
-// of b and those of enums.
+// withOtherNumbersSet returns a copy of object in which every 0 is replaced by a small number,
+// except in b and in enums.
 func (b blankField) withOtherNumbersSet(object *unstructured.Unstructured) *unstructured.Unstructured {
 	const small = 2 // not 1, which is tried for the field of b
 
@@ -130,12 +130,12 @@ func (b blankField) isInside(path string) bool {
 	return path == "" || isWithin(b.path, path)
 }
 
-// structPath returns the path of the struct that has the field, whose own name may contain dots.
+// structPath returns the path of the enclosing struct, allowing for dots in the field's own name.
 func (f field) structPath() string {
 	return strings.TrimSuffix(strings.TrimSuffix(f.path, f.name), ".")
 }
 
-// parentPath returns path without its last name.
+// parentPath returns path without its last element.
 func parentPath(path string) string {
 	lastDot := max(strings.LastIndex(path, "."), 0)
 	return path[:lastDot]

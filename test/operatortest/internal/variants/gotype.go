@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// projectOf returns the prefix of the import paths in the project that declares kind. For a kind in
-// example.com/shop/api/v1, that is "example.com/shop/". Without a directory named api, only the
-// kind's own package and those below it count as the project.
+// projectOf returns the import path prefix of the project that declares kind, such as
+// "example.com/shop/" for a kind in example.com/shop/api/v1. If the path has no api directory, only
+// the kind's own package and those below it count as the project.
 func projectOf(kind reflect.Type) string {
 	path := kind.PkgPath() + "/"
 	if i := strings.LastIndex(path, "/api/"); i >= 0 {
@@ -19,9 +19,9 @@ func projectOf(kind reflect.Type) string {
 	return path
 }
 
-// goField finds the field of a struct by its JSON name. It returns the field's type, and the import
-// path of the struct that declares it. That is another struct if the field is inlined from an
-// embedded one. Without such a field, the results are the type any and an empty path.
+// goField looks up a struct field by its JSON name, and returns its type and the import path of the
+// declaring struct. For an inlined field, the declaring struct is the embedded one. If there is no
+// such field, goField returns the type any and an empty path.
 func goField(structType reflect.Type, jsonName string) (fieldType reflect.Type, declaredIn string) {
 	fieldType = reflect.TypeFor[any]()
 	structType = withoutPointer(structType)
@@ -44,8 +44,8 @@ func goField(structType reflect.Type, jsonName string) (fieldType reflect.Type, 
 	return fieldType, declaredIn
 }
 
-// goItem returns the type of the items of a slice or a map. It returns any other type unchanged,
-// such as the type any from goField.
+// goItem returns the element type of a slice or map. Other types, such as the any that goField can
+// return, are returned unchanged.
 func goItem(container reflect.Type) reflect.Type {
 	if t := withoutPointer(container); t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		return t.Elem()

@@ -11,24 +11,23 @@ import (
 	"strings"
 )
 
-// A guess stands for an invented string while a spec is being built. It holds all candidates that
-// fit the field's pattern and Go type, and the first is the one in use.
+// A guess is a placeholder for an invented string while a spec is being built. It holds all the
+// candidates that fit the field's pattern and Go type, the first of which is in use.
 //
-// A format, a CEL rule such as isURL(self), or a webhook may still reject that candidate. This
-// package evaluates none of those. It moves on to the next candidate once the API server has said
-// no.
+// A format, a CEL rule such as isURL(self), or a webhook may still reject that candidate. Instead
+// of evaluating those, this package moves on to the next candidate when the API server rejects one.
 type guess []string
 
-// resolve returns a copy of draft that has the first candidate in place of each guess.
+// resolve returns a copy of draft in which each guess is replaced by its first candidate.
 func resolve(draft any) any {
 	return replaceGuesses(draft, "spec", func(_ string, g guess) any { return g[0] })
 }
 
-// Next returns the variant to try after the API server has rejected v. It has the next candidate
-// for each invented string within rejectedFields, or for all if that is empty. Fields are written
-// as in the causes of the server's error, such as "spec.targets[1].url".
+// Next returns the variant to try after the API server has rejected v. It advances each invented
+// string within rejectedFields to its next candidate, or all of them if rejectedFields is empty.
+// Fields use the syntax of the causes in the server's error, such as "spec.targets[1].url".
 //
-// ok is false if no such string has another candidate.
+// ok is false if none of those strings has another candidate.
 func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
 	suspects := v.guessesWithin(rejectedFields)
 
@@ -37,8 +36,8 @@ func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
 			return g
 		}
 
-		// If the error does not single this string out, it may be a valid name, as of a ConfigMap.
-		// It must then keep the word Invented, which excuses a role that does not list that name.
+		// Unless the error singles this string out, it may be a valid name, say of a ConfigMap. It must
+		// then keep the word Invented, so that a role is not blamed for omitting that name.
 		isSingledOut := len(suspects) == 1 || slices.Contains(locationsOf(rejectedFields), location)
 		if isSingledOut || strings.Contains(g[1], Invented) {
 			return g[1:]
@@ -70,16 +69,16 @@ func (v Variant) guessesWithin(fields []string) []string {
 	return locations
 }
 
-// isWithinAny reports whether location is one of fields, or a part of one. A rule on a struct, such
-// as isURL(self.url), names that struct as the field.
+// isWithinAny reports whether location is one of fields or lies inside one. The latter matters
+// because a rule on a struct, such as isURL(self.url), reports the struct as the field.
 func isWithinAny(location string, fields []string) bool {
 	return slices.ContainsFunc(locationsOf(fields), func(field string) bool {
 		return location == field || strings.HasPrefix(location, field+".")
 	})
 }
 
-// locationsOf removes the brackets from the fields of an error. The server writes a map's key as
-// "labels.app" in some errors, and as "labels[app]" in others.
+// locationsOf converts the fields of an error to dotted form, because the server writes a map key
+// as "labels.app" in some errors and as "labels[app]" in others.
 func locationsOf(fields []string) []string {
 	withoutBrackets := strings.NewReplacer("[", ".", "]", "")
 
@@ -90,8 +89,8 @@ func locationsOf(fields []string) []string {
 	return locations
 }
 
-// replaceGuesses returns a copy of value in which replace has been applied to each guess. location
-// is where value is in the object. Unlike a path, it has list indexes and map keys, as in
+// replaceGuesses returns a copy of value with replace applied to each guess. location is the
+// position of value in the object. Unlike a path, it includes list indexes and map keys, as in
 // "spec.targets.1.url".
 func replaceGuesses(value any, location string, replace func(location string, g guess) any) any {
 	switch value := value.(type) {

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 )
 
-// toJSON encodes a part of a spec, with the keys of its maps in order.
+// toJSON encodes part of a spec, with sorted map keys.
 func toJSON(value any) string {
 	data, _ := json.Marshal(value) // cannot fail for the types that JSON is decoded into
 	return string(data)
@@ -27,9 +27,9 @@ func fromSchema(raw *apiextensionsv1.JSON) any {
 	return value
 }
 
-// asSeenBy returns, in JSON, what remains of value after the operator has decoded it into goType.
-// For example, a false in a field with omitempty disappears. ok is false if goType cannot hold the
-// value, as a resource.Quantity cannot hold a host name.
+// asSeenBy returns, as JSON, what remains of value once the operator has decoded it into goType.
+// For example, a false disappears from a field with omitempty. ok is false if goType cannot hold
+// the value, such as a host name in a resource.Quantity.
 func asSeenBy(goType reflect.Type, value any) (seen string, ok bool) {
 	typed := reflect.New(goType).Interface()
 	if err := json.Unmarshal([]byte(toJSON(value)), typed); err != nil {
@@ -39,7 +39,7 @@ func asSeenBy(goType reflect.Type, value any) (seen string, ok bool) {
 	return string(data), err == nil
 }
 
-// withEntry returns a copy of entries that has value under key, or that lacks key if value is nil.
+// withEntry returns a copy of entries with key set to value, or removed if value is nil.
 func withEntry(entries map[string]any, key string, value any) map[string]any {
 	changed := map[string]any{}
 	maps.Copy(changed, entries)

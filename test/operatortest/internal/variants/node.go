@@ -15,8 +15,8 @@ import (
 // "http://127.0.0.1:41873".
 var loopbackAddress = regexp.MustCompile(`\b127\.\d+\.\d+\.\d+|localhost|::1\b`)
 
-// A node is a place in the spec: the spec itself, a field of a struct, or an item of a list or a
-// map. It joins what the CRD, the Go type and the sample say about that place.
+// A node is a position in the spec: the spec itself, a struct field, or an item of a list or map.
+// It combines what the CRD, the Go type and the sample say about that position.
 type node struct {
 	parent *node  // nil for the spec itself
 	key    string // the field's name or the item's key in the parent; empty in a list
@@ -26,16 +26,16 @@ type node struct {
 	goType reflect.Type
 	value  any // nil if the sample has none
 
-	// required says that the CRD does not allow leaving the field out.
+	// required is true if the CRD requires the field.
 	required bool
-	// foreign says that another project declares the field, as for the fields of a PodSpec.
+	// foreign is true if another project declares the field, as with the fields of a PodSpec.
 	foreign bool
-	// invented says that the sample lacks the struct or the list that contains this place.
+	// invented is true if the sample lacks the enclosing struct or list.
 	invented bool
 }
 
-// specWith returns a copy of the whole spec that has value at n, or that lacks n if value is nil.
-// The only item of a list that has a node is the first.
+// specWith returns a copy of the whole spec with n set to value, or removed if value is nil. A node
+// in a list is always its first item.
 func (n node) specWith(value any) any {
 	if n.parent == nil {
 		return value
@@ -49,7 +49,7 @@ func (n node) specWith(value any) any {
 	return n.parent.specWith(withEntry(n.parent.entries(), n.key, value))
 }
 
-// valueIn returns what another spec has at n, or nil.
+// valueIn returns the value at n's position in another spec, or nil.
 func (n node) valueIn(spec any) any {
 	if n.parent == nil {
 		return spec
@@ -126,8 +126,8 @@ func (n node) defaultValue() any {
 	return fromSchema(n.schema.Default)
 }
 
-// pointsToFake reports whether the field n holds a loopback address, or is the port beside one. If
-// a variant left that out, the operator might fall back to the real service.
+// pointsToFake reports whether the field n holds a loopback address, or is a port next to one. If a
+// variant omitted such a field, the operator might fall back to the real service.
 func (n node) pointsToFake() bool {
 	if n.key == "port" || strings.HasSuffix(n.key, "Port") {
 		return loopbackAddress.MatchString(toJSON(n.parent.value))

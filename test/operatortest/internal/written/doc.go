@@ -3,11 +3,11 @@
 
 // Package written keeps track of what an operator under test has written to the API server.
 //
-// The API server's audit log has the response to each create, update and patch. A [Log] takes these
-// responses, and keeps the latest version of each object. To learn what the operator has changed
-// during some step, take the log's [State] before and after the step, and compare the two.
+// The API server's audit log contains the response to each create, update and patch, from which a
+// [Log] keeps the latest version of each object. To find out what the operator changed during a
+// step, compare the log's [State] before and after it.
 //
-// Responses are used instead of requests because they show what was stored. A patch that sets a
-// field to the value that it already has is therefore no change. The price is that a patch through
-// PartialObjectMetadata shows only what it has changed in the metadata.
+// The log uses responses rather than requests because they show what was actually stored, so a
+// no-op patch does not count as a change. The drawback is that a patch through
+// PartialObjectMetadata reveals only its changes to the metadata.
 package written

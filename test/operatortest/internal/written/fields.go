@@ -13,8 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// A Key identifies an object by its kind and name. An object that is deleted and created again has
-// the same Key as before.
+// A Key identifies an object by kind and name, so it stays the same if the object is recreated.
 type Key struct {
 	schema.GroupVersionKind
 	types.NamespacedName
@@ -28,20 +27,20 @@ func (k Key) String() string {
 	return k.Kind + " " + k.Namespace + "/" + k.Name
 }
 
-// A Change says how a [Field] has changed.
+// A Change describes how a [Field] changed.
 type Change int
 
 const (
 	// ValueChanged means that one field of an existing object was added, modified or removed.
 	ValueChanged Change = iota
 
-	// ObjectCreated means that the whole object is new. Either the operator has not written it
-	// before, or it has replaced an object of the same name.
+	// ObjectCreated means that the whole object is new: the operator either wrote it for the first
+	// time or replaced an object of the same name.
 	ObjectCreated
 )
 
-// A Field is the part of an object that a write has changed. It has no value, because it appears in
-// a test's output, and the object may be a Secret.
+// A Field is the part of an object that a write changed. It omits the value, because Fields appear
+// in test output and the object may be a Secret.
 type Field struct {
 	Key
 	Change Change
@@ -62,9 +61,9 @@ func (f Field) String() string {
 // listIndex matches an index in a path, such as "[0]".
 var listIndex = regexp.MustCompile(`\[\d+\]`)
 
-// Exception returns the argument with which a test tells CheckRestart that f may change. That is
-// the kind for a new object, such as "Job". For a value, it is the kind and the path without list
-// indexes, such as "Service.spec.ports.name".
+// Exception returns the CheckRestart argument that allows f to change. For a new object, this is
+// the kind, such as "Job". For a value, it is the kind followed by the path without list indexes,
+// such as "Service.spec.ports.name".
 func (f Field) Exception() string {
 	if f.Change == ObjectCreated {
 		return f.Kind
@@ -79,12 +78,12 @@ func (f Field) IsWithin(exception string) bool {
 	return exact == exception || strings.HasPrefix(exact, exception+".")
 }
 
-// maxLines limits the output of Describe. A list that is written in a new order changes every field
-// of its items, and hundreds of lines would bury the advice that follows them.
+// maxLines limits the output of Describe, because reordering a list changes every field of its
+// items, and hundreds of lines would bury the advice that follows.
 const maxLines = 4
 
-// Describe returns a sorted list of fields for an error message, with one indented line for each.
-// If there are too many, the last line says how many were left out.
+// Describe formats fields for an error message, sorted and with one indented line each. If there
+// are too many, the last line says how many were omitted.
 func Describe(fields []Field) string {
 	var lines []string
 	for _, field := range fields {

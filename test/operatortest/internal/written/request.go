@@ -27,12 +27,12 @@ type Request struct {
 	Response []byte // the body of the response, in JSON
 
 	// Kind is the kind of Resource. It is needed only if Response is a PartialObjectMetadata, which
-	// does not say what it is the metadata of.
+	// does not reveal the real kind.
 	Kind schema.GroupVersionKind
 }
 
-// ignoredResources are written anew by every process of a correct operator: it records events, and
-// it writes its identity into the lease for leader election.
+// ignoredResources are those that even a correct operator writes after every restart, since it
+// records events and writes its identity into the leader election lease.
 var ignoredResources = []schema.GroupResource{
 	{Group: "", Resource: "events"},
 	{Group: "events.k8s.io", Resource: "events"},
@@ -44,20 +44,20 @@ func (r Request) isIgnored() bool {
 	return r.Subresource != "" || slices.Contains(ignoredResources, r.Resource)
 }
 
-// A storedObject is an object as the API server has stored it.
+// A storedObject is an object as the API server stored it.
 type storedObject struct {
 	*unstructured.Unstructured
 
-	// onlyMetadata is true if the operator has asked for a PartialObjectMetadata. The object then
-	// has its real kind, but lacks all fields outside its metadata.
+	// onlyMetadata is true if the operator asked for a PartialObjectMetadata. The object then carries
+	// its real kind, but no fields outside its metadata.
 	onlyMetadata bool
 }
 
-// partialKind is the kind of a response that has only the metadata of an object.
+// partialKind is the kind of a metadata-only response.
 var partialKind = schema.GroupKind{Group: metav1.GroupName, Kind: "PartialObjectMetadata"}
 
-// result returns the object in the response. It returns false if the request has stored nothing, or
-// if the object's kind is unknown.
+// result returns the object in the response. It returns false if the request stored nothing or the
+// object's kind is unknown.
 func (r Request) result() (storedObject, bool) {
 	if r.DryRun {
 		return storedObject{}, false
@@ -68,8 +68,8 @@ func (r Request) result() (storedObject, bool) {
 		return storedObject{}, false
 	}
 
-	// Only a stored object has a UID. The Status of a failed request has none, and neither has the
-	// answer to a question such as a TokenReview.
+	// Only stored objects have a UID, so this rules out the Status of a failed request and the
+	// response to a query such as a TokenReview.
 	if obj.GetUID() == "" {
 		return storedObject{}, false
 	}
@@ -84,8 +84,8 @@ func (r Request) result() (storedObject, bool) {
 	return storedObject{Unstructured: obj, onlyMetadata: true}, true
 }
 
-// invalidFields returns a text for each field that the response calls invalid, such as
-// "spec.ports: Required value".
+// invalidFields describes each field that the response reports as invalid, as in "spec.ports:
+// Required value".
 func (r Request) invalidFields() []string {
 	var status metav1.Status
 	if err := json.Unmarshal(r.Response, &status); err != nil || status.Details == nil {
@@ -94,8 +94,8 @@ func (r Request) invalidFields() []string {
 
 	var invalid []string
 	for _, cause := range status.Details.Causes {
-		// The denial of a ValidatingAdmissionPolicy has the same HTTP status as a failed
-		// validation, but its cause names no field. Such an object is valid in other clusters.
+		// Skip denials by a ValidatingAdmissionPolicy, because the object is valid in other clusters.
+		// They share the HTTP status of a failed validation, but their cause names no field.
 		if cause.Field == "" {
 			continue
 		}
