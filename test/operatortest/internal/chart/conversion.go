@@ -8,12 +8,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// reserveConversions adds a conversion webhook to each CRD that has a single version and gets its
-// CA from cert-manager. With only one version, the API server never calls that webhook.
+// reserveConversions adds a conversion webhook to each single-version CRD whose CA is injected by
+// cert-manager. With only one version, the API server never calls the webhook.
 //
-// The webhook makes it possible to roll back to this release from a later one with two versions. By
-// then cert-manager owns the CRD's caBundle field, so Helm's server-side apply leaves the field in
-// place. Without a webhook to go with the caBundle, the API server would reject the CRD, and Helm
+// Its purpose is to allow a rollback to this release from a later one with two versions. By then
+// cert-manager owns the CRD's caBundle field, so Helm's server-side apply leaves the field in
+// place. Without a webhook to go with the caBundle, the API server would reject the CRD, but Helm
 // would still roll back the operator.
 func (in *installer) reserveConversions() error {
 	for _, crd := range in.ofKind(crdKind) {

@@ -42,7 +42,7 @@ type facts struct {
 	CertManager bool `json:"certManager"` // cert-manager injects a CA into some object
 
 	Fixed []fixedValue `json:"fixed"`
-	// WhyNotNamespaced explains why the chart rejects the value watchNamespaces. It is empty if the
+	// WhyNotNamespaced explains why the chart rejects the watchNamespaces value. It is empty if the
 	// value is supported.
 	WhyNotNamespaced string `json:"whyNotNamespaced"`
 }
@@ -75,7 +75,7 @@ func (in *installer) chartFiles() (folder, error) {
 		errors.Join(errs[:]...),
 		files.addTemplates(in.project),
 		files.addObjects("objects", in.objects, in.namespace(), marks),
-		// The templates load these only if the value watchNamespaces is set.
+		// The templates load these only if the watchNamespaces value is set.
 		files.addObjects("namespaced", in.namespacedRoles(), in.namespace(), marks),
 	)
 }

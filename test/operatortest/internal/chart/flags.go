@@ -16,7 +16,7 @@ const (
 	secureFlag  = "metrics-secure" // the only boolean one
 )
 
-// flagSyntax matches a flag. Its groups are the name, the equals sign and the value.
+// flagSyntax matches a flag, and captures its name, the equals sign and the value.
 var flagSyntax = regexp.MustCompile(`(?s)^--?([^-=][^=]*)(=?)(.*)$`)
 
 // An occurrence is one use of a flag.
@@ -30,8 +30,8 @@ func commandLine(container fields) []string {
 	return slices.Concat(texts(container, "command"), texts(container, "args"))
 }
 
-// findFlag returns the occurrences of the named flag, in each form that package flag accepts. The
-// template "readFlags" does the same.
+// findFlag returns the occurrences of the named flag in any form that package flag accepts. It
+// mirrors the "readFlags" template.
 //
 // Unlike package flag, it does not stop at "--" or at a positional argument, because the operator's
 // flags may follow a wrapper or a subcommand, as in "/tini -- /manager run --leader-elect".
@@ -58,8 +58,8 @@ func flagValue(container fields, name string) string {
 	return ""
 }
 
-// rewriteFlag applies change to each value of the named flag in container, and keeps the form in
-// which the flag is written.
+// rewriteFlag applies change to each value of the named flag in container, preserving how the flag
+// is written.
 func rewriteFlag(container fields, name string, change func(string) string) {
 	words := commandLine(container)
 	commandLength := len(texts(container, "command"))

@@ -93,7 +93,7 @@ func (r relocation) name(namespace string) string {
 	return namespace
 }
 
-// listItem matches a name in the value of --watch-namespaces, which commas or spaces separate.
+// listItem matches a name in the comma- or space-separated value of --watch-namespaces.
 var listItem = regexp.MustCompile(`[^,\s]+`)
 
 // names relocates each namespace in a list.

@@ -13,12 +13,12 @@ import (
 	"strings"
 )
 
-// serviceInSource returns the Service for which the operator in dir makes its certificate. The
-// directory cmd of a new project has
+// serviceInSource returns the Service for which the operator in dir generates its certificate. In a
+// new project, the cmd directory contains
 //
 //	var certificate = certs.Options{Service: "backup-webhook-service", ...}
 //
-// It returns "" if the code may use another name, because a wrong guess would be a false warning.
+// It returns "" if the code may use another name, since a wrong guess would cause a false warning.
 func serviceInSource(dir string) string {
 	var service string
 	var mayDiffer bool
@@ -43,8 +43,8 @@ func serviceInSource(dir string) string {
 	return service
 }
 
-// parseProgram returns the Go files in the directory cmd of the project in dir, without its tests.
-// It skips what it cannot read, because the compiler reports that better.
+// parseProgram parses the non-test Go files in the project's cmd directory. It skips files that it
+// cannot read, because the compiler reports those errors better.
 func parseProgram(dir string) []*ast.File {
 	entries, _ := os.ReadDir(filepath.Join(dir, "cmd"))
 

@@ -40,7 +40,7 @@ func (i *Installer) simulateCertManager() error {
 	return nil
 }
 
-// injectRequestedCA gives the webhooks in object the CA that its annotation asks for. It does
+// injectRequestedCA injects the CA that object's annotation requests into its webhooks. It does
 // nothing if object has no such annotation, or no webhook that is reached through a Service.
 func (i *Installer) injectRequestedCA(object *unstructured.Unstructured) error {
 	if len(project.ServiceHooks(object)) == 0 {
@@ -69,9 +69,9 @@ func (i *Installer) injectRequestedCA(object *unstructured.Unstructured) error {
 	return nil
 }
 
-// ensureWebhookCertificate returns the chain that the operator will serve, in PEM. If there is none
-// yet, it issues one for the given Certificate object. The operator has only one webhook server, so
-// all webhooks share the first chain.
+// ensureWebhookCertificate returns the PEM chain that the operator will serve, first issuing it for
+// the given Certificate object if necessary. All webhooks share the first chain, because the
+// operator has only one webhook server.
 func (i *Installer) ensureWebhookCertificate(certificate *unstructured.Unstructured) ([]byte, error) {
 	if i.writtenChain != nil {
 		return i.writtenChain, nil
@@ -93,9 +93,9 @@ func (i *Installer) HasIssuedCertificate() bool {
 	return i.hasIssuedForWebhooks
 }
 
-// ensureMountedCertificate writes a certificate if the operator's pod mounts one, but no webhook
-// has asked for it. An operator that was migrated from controller-runtime may need those files for
-// another server, such as that of its metrics.
+// ensureMountedCertificate writes a certificate if the operator's pod mounts one that no webhook
+// has requested. An operator migrated from controller-runtime may need the files for another
+// server, such as its metrics server.
 func (i *Installer) ensureMountedCertificate() error {
 	if i.writtenChain != nil {
 		return nil
@@ -109,7 +109,7 @@ func (i *Installer) ensureMountedCertificate() error {
 	return err
 }
 
-// dropCertManagerObjects removes the objects of cert-manager that must not be installed.
+// dropCertManagerObjects removes the cert-manager objects that must not be installed.
 func (i *Installer) dropCertManagerObjects() {
 	var kept []*unstructured.Unstructured
 	for _, object := range i.project.Objects {
@@ -133,9 +133,9 @@ const (
 	dropWithWarning                  // The test wants it, but the cluster will not know its kind.
 )
 
-// treatmentOf decides whether object is installed. That depends on who is meant to read it. What
-// the project ships is for cert-manager. A prerequisite, which is an object from the directory
-// test/prerequisites, is for the operator.
+// treatmentOf decides whether to install object, based on who is meant to read it. Objects that the
+// project ships are meant for cert-manager, whereas those in test/prerequisites are meant for the
+// operator.
 func (i *Installer) treatmentOf(object *unstructured.Unstructured) treatment {
 	kind := object.GroupVersionKind().GroupKind()
 	isShipped := i.project.PrerequisiteFile(object) == ""
@@ -173,7 +173,7 @@ func isClusterIssuer(kind schema.GroupKind) bool {
 	return kind.Group == project.CertManagerGroup && kind.Kind == "ClusterIssuer"
 }
 
-// belongsToAddOn reports whether kind is in a subgroup of cert-manager, as trust-manager's Bundle is.
+// belongsToAddOn reports whether kind is in a cert-manager subgroup, like trust-manager's Bundle.
 func belongsToAddOn(kind schema.GroupKind) bool {
 	return strings.HasSuffix(kind.Group, "."+project.CertManagerGroup)
 }

@@ -3,7 +3,7 @@
 
 // Package install applies a project's objects to the test's cluster.
 //
-// It stands in for whatever gives the webhooks their certificate, such as cert-manager. It adapts
-// prerequisites that were exported from another cluster, and deals with the objects that an earlier
-// make run has left in a data directory.
+// It stands in for whatever provisions the webhooks' certificate, such as cert-manager. It also
+// adapts prerequisites that were exported from another cluster, and handles objects that an earlier
+// make run left in a data directory.
 package install

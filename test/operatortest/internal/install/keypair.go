@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/util/cert"
 )
 
-// A keyPair may be a chain of certificates and its private key, in PEM.
+// A keyPair is a candidate certificate chain and private key in PEM. It is not necessarily valid.
 type keyPair struct {
 	chain, key []byte
 	secret     map[string][]byte // all values of the Secret that has them, or nil
