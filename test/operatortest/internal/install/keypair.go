@@ -19,14 +19,14 @@ type keyPair struct {
 	secret     map[string][]byte // all values of the Secret that has them, or nil
 }
 
-// readKeyPair returns the contents of two files. A missing file gives a pair that nobody trusts.
+// readKeyPair reads a keyPair from two files. If one is missing, no webhook will trust the pair.
 func readKeyPair(certFile, keyFile string) keyPair {
 	chain, _ := os.ReadFile(certFile)
 	key, _ := os.ReadFile(keyFile)
 	return keyPair{chain: chain, key: key}
 }
 
-// isTrustedBy reports whether the key fits the chain, and each of the webhooks accepts that.
+// isTrustedBy reports whether the key matches the chain, and every webhook trusts the chain.
 func (p keyPair) isTrustedBy(webhooks []Webhook) bool {
 	if _, err := tls.X509KeyPair(p.chain, p.key); err != nil {
 		return false
@@ -40,8 +40,8 @@ func (p keyPair) isTrustedBy(webhooks []Webhook) bool {
 	return !slices.ContainsFunc(webhooks, rejects)
 }
 
-// write writes the two files, and the other values of the Secret beside them. The certificate comes
-// last, because that is the file for which an operator waits.
+// write writes the two files, along with the Secret's other values in the same directory. It writes
+// the certificate last, because that is the file an operator waits for.
 func (p keyPair) write(certFile, keyFile string) error {
 	for name, value := range p.secret {
 		file := filepath.Join(filepath.Dir(certFile), name)
@@ -55,7 +55,7 @@ func (p keyPair) write(certFile, keyFile string) error {
 	return errors.Join(replaceFile(keyFile, p.key), replaceFile(certFile, p.chain))
 }
 
-// replaceFile writes by renaming, so that the operator never reads half of the file.
+// replaceFile writes file atomically, so that the operator never reads a partial file.
 func replaceFile(file string, content []byte) error {
 	temporary := file + "~"
 	if err := os.WriteFile(temporary, content, 0o600); err != nil {

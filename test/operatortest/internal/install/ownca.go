@@ -18,8 +18,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
-// simulateOwnCA stands in for the chart, the Job or OLM that would give the webhooks their CA. If the
-// operator injects another CA later, SyncCertificate follows that.
+// simulateOwnCA stands in for the chart, Job or OLM that would inject the webhooks' CA. If the
+// operator later injects a different CA, SyncCertificate switches to the matching certificate.
 func (i *Installer) simulateOwnCA() error {
 	if !i.project.HasOwnCA {
 		return nil
@@ -36,7 +36,7 @@ func (i *Installer) simulateOwnCA() error {
 		return err
 	}
 
-	// With our CA, such an operator could count as ready just before it replaces that CA.
+	// Don't inject our CA here, or the operator could count as ready just before it replaces it.
 	if i.project.OperatorFillsSecret() {
 		_, _ = fmt.Fprintln(i.options.Log, "The Secret for the certificate is empty, so the operator must fill it and inject its CA.")
 		return nil
@@ -53,8 +53,8 @@ func (i *Installer) simulateOwnCA() error {
 	return nil
 }
 
-// WithStandInCA describes the webhook configurations and CRDs that still have the CA which Install
-// has injected in place of a chart, a Job or OLM.
+// WithStandInCA describes the webhook configurations and CRDs that still carry the CA that Install
+// injected in place of a chart, a Job or OLM.
 func (i *Installer) WithStandInCA(ctx context.Context) (sets.Set[string], error) {
 	descriptions := sets.New[string]()
 	if i.standInCA == nil {
@@ -73,9 +73,9 @@ func (i *Installer) WithStandInCA(ctx context.Context) (sets.Set[string], error)
 	return descriptions, nil
 }
 
-// SyncCertificate stands in for the kubelet if the operator has injected a CA of its own. It looks
-// for a certificate that the webhooks trust, and copies that to CertDir, from which the operator
-// serves. It is no error if there is none yet.
+// SyncCertificate stands in for the kubelet when the operator has injected its own CA. It looks for
+// a certificate that the webhooks trust and copies it to CertDir, from which the operator serves.
+// It returns nil if there is no such certificate yet.
 func (i *Installer) SyncCertificate(ctx context.Context) error {
 	webhooks, err := i.Webhooks(ctx)
 	if err != nil {
@@ -99,8 +99,9 @@ func (i *Installer) SyncCertificate(ctx context.Context) error {
 	return nil
 }
 
-// keyPairsOfOperator returns what may be the operator's own certificate: the files that its options
-// name, and any two values of a Secret in its namespace, since libraries name those differently.
+// keyPairsOfOperator returns the candidates for the operator's own certificate: the files named in
+// its options, and every pair of values from a Secret in its namespace, since libraries use
+// different key names.
 func (i *Installer) keyPairsOfOperator(ctx context.Context) ([]keyPair, error) {
 	var secrets corev1.SecretList
 	if err := i.options.Client.List(ctx, &secrets, client.InNamespace(i.project.Pod.Namespace)); err != nil {

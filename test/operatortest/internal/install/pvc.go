@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// bindCompleted marks a PVC that has its volume. Without that volume, the PVC counts as lost.
+	// bindCompleted marks a bound PVC. If its volume does not exist, the PVC counts as lost.
 	bindCompleted = "pv.kubernetes.io/bind-completed"
-	// selectedNode names the node for a PVC's new volume. Without that node, none is provisioned.
+	// selectedNode names the node for a PVC's new volume, which is provisioned only if the node
+	// exists.
 	selectedNode = "volume.kubernetes.io/selected-node"
 
 	// The simulated cluster starts with this StorageClass, and runs only this provisioner.
@@ -24,7 +25,7 @@ const (
 	simulatedProvisioner = "wherry.dev/simulated"
 )
 
-// adaptPVC lets a PVC from test/prerequisites bind in this cluster, or warns that it will not.
+// adaptPVC adjusts a PVC from test/prerequisites so that it binds here, or warns that it will not.
 func (i *Installer) adaptPVC(object *unstructured.Unstructured) {
 	pvc := project.As[corev1.PersistentVolumeClaim](object)
 	volume := pvc.Spec.VolumeName
@@ -40,7 +41,7 @@ func (i *Installer) adaptPVC(object *unstructured.Unstructured) {
 		return // nothing has to be provisioned
 	}
 
-	// If the annotation were removed, a class with WaitForFirstConsumer would wait for a pod.
+	// Rewrite the annotation, because without it a WaitForFirstConsumer class would wait for a pod.
 	if node := pvc.Annotations[selectedNode]; node != "" && node != project.SimulatedNode && !i.project.Has("Node", "", node) {
 		_ = unstructured.SetNestedField(object.Object, project.SimulatedNode, "metadata", "annotations", selectedNode) // the map exists
 		i.warn(object, fmt.Sprintf("is installed with the selected-node %s, because this cluster has no node %s", project.SimulatedNode, node))

@@ -3,8 +3,8 @@
 
 package install
 
-// This file has the two steps that make the API server trust the operator's webhooks in a test. The
-// operator gets a self-signed certificate to serve, and the webhooks in the manifests get its CA.
+// This file makes the API server trust the operator's webhooks in a test, by generating a
+// self-signed certificate for the operator to serve and injecting its CA into the manifests.
 
 import (
 	"errors"
@@ -38,7 +38,7 @@ func (i *Installer) writeCertificate(hosts []string) ([]byte, error) {
 }
 
 // injectCA sets the caBundle of each webhook in object, which is a webhook configuration or a CRD.
-// bundle is PEM, encoded in base64.
+// bundle is base64-encoded PEM.
 func injectCA(object map[string]any, bundle string) {
 	admissionWebhooks, _ := object["webhooks"].([]any)
 	for _, webhook := range admissionWebhooks {
@@ -49,8 +49,8 @@ func injectCA(object map[string]any, bundle string) {
 	setCABundle(conversionWebhook, bundle)
 }
 
-// setCABundle changes one webhook, given as decoded JSON. It ignores one that is absent or
-// malformed. The API server reports the latter when the object is applied.
+// setCABundle sets the caBundle of one webhook, given as decoded JSON. It ignores an absent
+// webhook, and leaves a malformed one for the API server to report when the object is applied.
 func setCABundle(webhook any, bundle string) {
 	if fields, ok := webhook.(map[string]any); ok {
 		_ = unstructured.SetNestedField(fields, bundle, "clientConfig", "caBundle")

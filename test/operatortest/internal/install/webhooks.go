@@ -14,7 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
-// A Webhook is a webhook that calls the operator, as the cluster has it now.
+// A Webhook is the live state of a webhook that calls the operator.
 type Webhook struct {
 	Object   string // the kind and name of its configuration or CRD
 	Service  string // the name of its Service
@@ -47,7 +47,7 @@ func (i *Installer) Webhooks(ctx context.Context) ([]Webhook, error) {
 	return all, nil
 }
 
-// Verify returns nil if the API server would accept a chain of certificates, which must not be empty.
+// Verify returns nil if the API server would accept the certificate chain, which must not be empty.
 func (w Webhook) Verify(chain []*x509.Certificate) error {
 	options := x509.VerifyOptions{DNSName: w.Host, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
 	if !options.Roots.AppendCertsFromPEM(w.CABundle) {
