@@ -24,14 +24,7 @@ func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, cre
 		return fmt.Errorf("the API server rejects the child %s", rejected[0])
 	}
 
-	problem, err := c.namelessChild(ctx, now, earlierFailures)
-	if err != nil {
-		return err
-	}
-	if problem != "" {
-		return fmt.Errorf("a child is invalid: %s", problem)
-	}
-	return nil
+	return c.checkChildrenHaveNames(ctx, now, earlierFailures)
 }
 
 // rejectedChildren describes each child that the API server has rejected since createdAt, and that

@@ -6,6 +6,7 @@ package checks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -22,89 +23,161 @@ var namelessWrite = regexp.MustCompile(
 		`|\b(apply|create|patch) \S+ "[^"]*": (resource name may not be empty|an empty namespace may not be set)`,
 )
 
-// namelessChild returns the operator's error about a child without a name or a namespace, or "" if
-// there is none. The request for such a child is never sent, so the audit log does not have it.
-func (c *specCheck) namelessChild(ctx context.Context, now reaction, earlierFailures int) (string, error) {
-	if namelessWrite.MatchString(c.sample.status().String()) || namelessWrite.MatchString(c.sample.lastingError) {
-		return "", nil // this variant is not the cause
+// terminalPrefix is what reconcile.TerminalError puts before the text of an error.
+var terminalPrefix = reconcile.TerminalError(errors.New("")).Error()
+
+// A namelessVerdict says whether a variant has left a child without a name or a namespace.
+type namelessVerdict int
+
+const (
+	notNameless     namelessVerdict = iota // nothing shows that the variant has caused such a child
+	staysNameless                          // the operator's error about the child has not gone away
+	mayStayNameless                        // the error is not retried, and the status shows no outcome
+	gotNameLater                           // the variant has had the error, but it has stopped recurring
+)
+
+// A namelessFinding is a verdict with its evidence. The zero value is notNameless.
+type namelessFinding struct {
+	verdict namelessVerdict
+	text    string // the operator's error, for staysNameless and mayStayNameless
+}
+
+// checkChildrenHaveNames returns an error if the variant leaves a child without a name or a
+// namespace. The request for such a child is never sent, so the audit log does not show it.
+// earlierFailures is the number of errors that had been logged before the variant was created.
+func (c *specCheck) checkChildrenHaveNames(ctx context.Context, now reaction, earlierFailures int) error {
+	finding, err := c.findNameless(ctx, now, earlierFailures)
+	if err != nil {
+		return err
+	}
+
+	switch finding.verdict {
+	case staysNameless:
+		return fmt.Errorf("a child is invalid: %s", finding.text)
+	case mayStayNameless:
+		c.report.warnf("may lack a child if an optional field is left out: %s", finding.text)
+	case gotNameLater:
+		c.toleratesNameless = true
+	}
+	return nil
+}
+
+// findNameless looks for an error about a nameless child, first in the status and then in the log.
+func (c *specCheck) findNameless(ctx context.Context, now reaction, earlierFailures int) (namelessFinding, error) {
+	sampleHasIt := namelessWrite.MatchString(c.sample.status().String()) || namelessWrite.MatchString(c.sample.lastingError)
+	if sampleHasIt {
+		return namelessFinding{}, nil // this variant is not the cause
 	}
 
 	// keep.Status reports such an error in a condition.
 	stalled := apimeta.FindStatusCondition(now.status().conditions, "Stalled")
 	if now.status().isTrue("Stalled") && namelessWrite.MatchString(stalled.Message) {
-		return stalled.Message, nil
+		return namelessFinding{verdict: staysNameless, text: stalled.Message}, nil
 	}
 
-	// Another operator only returns the error. The metrics count it before the log has it.
-	isLogged := func(snapshot) bool { return namelessWrite.MatchString(c.failures().Latest) }
+	// Other operators only return the error. The metrics count it before it appears in the log.
 	if now.failed {
+		isLogged := func(snapshot) bool { return namelessWrite.MatchString(c.failures().Latest) }
 		if _, err := c.waitAtMost(ctx, shortWait, "a reconcile has failed", isLogged); err != nil {
-			return "", err
+			return namelessFinding{}, err
 		}
 	}
-	if !isLogged(now.snapshot) {
-		return "", nil
-	}
 
-	if strings.Contains(c.failures().Latest, terminalPrefix) {
-		return c.unresolvedTerminalError(ctx, earlierFailures)
+	logged := c.failures().Latest
+	switch {
+	case !namelessWrite.MatchString(logged):
+		return namelessFinding{}, nil
+	case strings.Contains(logged, terminalPrefix):
+		return c.judgeTerminalError(ctx, earlierFailures)
+	default:
+		return c.judgeRetriedError(ctx, now)
 	}
-
-	// The error must last, because the name may come from a status that is filled in a moment later.
-	lasting, err := c.lastingError(ctx, now.snapshot)
-	if err == nil && lasting == "" && !c.toleratesNameless {
-		lasting, err = c.recurringError(ctx)
-		c.toleratesNameless = lasting == "" && now.failed // otherwise the error was an earlier variant's
-	}
-	if err != nil || !namelessWrite.MatchString(lasting) {
-		return "", err
-	}
-	return lasting, nil
 }
 
-// terminalPrefix is what reconcile.TerminalError puts before the text of an error.
-var terminalPrefix = reconcile.TerminalError(errors.New("")).Error()
-
-// unresolvedTerminalError returns the object's latest error, which is not retried, unless an event
-// makes the object ready within longWait. It only warns if readiness cannot be expected or seen.
-func (c *specCheck) unresolvedTerminalError(ctx context.Context, earlierFailures int) (string, error) {
+// judgeTerminalError judges an error about a nameless child that the operator does not retry. An
+// event may still bring the name, so it gives the object longWait to become ready.
+func (c *specCheck) judgeTerminalError(ctx context.Context, earlierFailures int) (namelessFinding, error) {
 	sample := c.sample.status()
-	last, err := c.waitAtMost(ctx, longWait, "a reconcile has failed", func(now snapshot) bool { return now.isReady(sample) })
-	latest := c.failures()
-	if err != nil || latest.Count == earlierFailures || !namelessWrite.MatchString(latest.Latest) {
-		return "", ignoreTolerable(err)
+	isReady := func(now snapshot) bool { return now.isReady(sample) }
+	last, err := c.waitAtMost(ctx, longWait, "a reconcile has failed", isReady)
+	if err != nil {
+		return namelessFinding{}, ignoreTolerable(err) // a wait that was cut short proves nothing
 	}
 
-	if !sample.showsProgress() || sample.isKnownUnready() || c.staysUnready {
-		c.report.warnf("may lack a child if an optional field is left out: %s", latest.Latest)
-		return "", nil
+	latest := c.failures()
+	isOfThisVariant := latest.Count != earlierFailures
+	canExpectReadiness := sample.showsProgress() && !sample.isKnownUnready() && !c.staysUnready
+	switch {
+	case !isOfThisVariant, !namelessWrite.MatchString(latest.Latest):
+		return namelessFinding{}, nil
+	case !canExpectReadiness:
+		return namelessFinding{verdict: mayStayNameless, text: latest.Latest}, nil
+	case isReady(last):
+		return namelessFinding{}, nil
+	default:
+		return namelessFinding{verdict: staysNameless, text: latest.Latest}, nil
 	}
-	if last.isReady(sample) {
-		return "", nil
-	}
-	return latest.Latest, nil
 }
 
-// recurringError returns the object's latest error if a reconcile fails during longWait, and again
-// after that. Otherwise it returns "". It is slower than lastingError, but neither the success of
-// another object nor a slow first retry can hide the error from it.
-func (o observer) recurringError(ctx context.Context) (string, error) {
+// judgeRetriedError judges an error about a nameless child that the operator retries. The error
+// counts only if it lasts, because the name may come from a status that is filled in a moment
+// later.
+func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namelessFinding, error) {
+	lasting, err := c.lastingError(ctx, now.snapshot)
+	if err != nil {
+		return namelessFinding{}, err
+	}
+	if lasting != "" {
+		return findingForLasting(lasting), nil
+	}
+	if c.toleratesNameless {
+		return namelessFinding{}, nil
+	}
+
+	// lastingError may have seen the success of another object, so watch this object's own errors.
+	keepsFailing, err := c.failsTwiceMore(ctx)
+	if err != nil {
+		return namelessFinding{}, err
+	}
+	switch {
+	case keepsFailing:
+		return findingForLasting(c.failures().Latest), nil
+	case now.failed:
+		return namelessFinding{verdict: gotNameLater}, nil
+	default:
+		return namelessFinding{}, nil // the logged error was an earlier variant's
+	}
+}
+
+// findingForLasting returns the finding for an object whose reconciles keep failing with the given
+// error. By now, that may be a different error from the one about a nameless child.
+func findingForLasting(text string) namelessFinding {
+	if !namelessWrite.MatchString(text) {
+		return namelessFinding{}
+	}
+	return namelessFinding{verdict: staysNameless, text: text}
+}
+
+// failsTwiceMore reports whether a reconcile of the object fails during longWait, and again after
+// that. It reports false if WaitTimeout cuts a wait short. It is slower than lastingError, but
+// neither the success of another object nor a slow first retry can hide the error from it.
+func (o observer) failsTwiceMore(ctx context.Context) (bool, error) {
 	const problem = "its reconciles keep failing"
 
-	first := o.failures()
+	atStart := o.failures().Count
 	if err := o.pause(ctx, longWait, problem); err != nil {
-		return "", ignoreTolerable(err)
+		return false, ignoreTolerable(err)
 	}
-	second := o.failures()
-	if second.Count == first.Count {
-		return "", nil
+	afterPause := o.failures().Count
+	if afterPause == atStart {
+		return false, nil
 	}
 
 	// The backoff doubles, so the next retry can take as long as all waits before it.
-	hasFailedAgain := func(snapshot) bool { return o.failures().Count > second.Count }
+	hasFailedAgain := func(snapshot) bool { return o.failures().Count > afterPause }
 	last, err := o.waitAtMost(ctx, 3*longWait, problem, hasFailedAgain)
-	if err != nil || !hasFailedAgain(last) {
-		return "", ignoreTolerable(err)
+	if err != nil {
+		return false, ignoreTolerable(err)
 	}
-	return o.failures().Latest, nil
+	return hasFailedAgain(last), nil
 }
