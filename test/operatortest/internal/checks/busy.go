@@ -6,6 +6,7 @@ package checks
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,23 +38,28 @@ func (c *specCheck) countOtherObjects(ctx context.Context) int {
 	return max(len(all.Items)-1, 0)
 }
 
-// checkCanGoOn is for an operator that was never idle, both with the sample's spec and in the
-// reaction to a variant. It returns errNeverIdle with the likely cause, unless the operator seems
-// to poll other objects. In that case, it sets wentOnBusy.
+// checkCanGoOn decides whether to continue with an operator that was never idle, neither with the
+// sample's spec nor with a variant. It returns nil if the operator seems to be polling other
+// objects, and there is time left. Otherwise it returns errNeverIdle with the likely cause.
 func (c *specCheck) checkCanGoOn(withVariant reaction) error {
-	hasTime := time.Since(c.beganAt) < maxBusyTime && deadline.Limit(timeToFinish) == timeToFinish
-	if !hasTime || !withVariant.hadTurn {
-		return fmt.Errorf("%w. %s", errNeverIdle, c.whyBusy())
+	hasTime := time.Since(c.beganAt) < maxBusyTime && goTestLeavesAtLeast(timeToFinish)
+	if hasTime && withVariant.reconciledAmongOthers {
+		return nil
 	}
-
-	c.wentOnBusy = true
-	return nil
+	return fmt.Errorf("%w. %s", errNeverIdle, c.whyBusy())
 }
 
-// warnIfRestless is for a check that a busy operator has not stopped.
-func (c *specCheck) warnIfRestless() {
+// goTestLeavesAtLeast reports whether a wait of the given length would end before go test's
+// timeout.
+func goTestLeavesAtLeast(wait time.Duration) bool {
+	return deadline.Limit(deadline.Never) >= wait
+}
+
+// warnIfRestless warns if the operator did not come to rest, although that has not stopped the
+// check.
+func (c *specCheck) warnIfRestless(trials []*trial) {
 	// The metrics do not name objects, so a loop of the sample can look like the polling of others.
-	if c.wentOnBusy {
+	if slices.ContainsFunc(trials, (*trial).wasNeverIdle) {
 		c.report.warnf("was checked while the operator was never idle, so CheckSpecs may have missed a mistake. %s", c.whyBusy())
 		return
 	}

@@ -32,7 +32,7 @@ func TestWhenWaitingIsFutile(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			const pollsInAMinute = 1200
-			work := newProgress(snapshot{})
+			work := newProgress(snapshot{}, status{})
 			futileAt := never
 
 			for poll := 1; poll <= pollsInAMinute && futileAt == never; poll++ {
@@ -71,7 +71,7 @@ func TestRestingController(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			work := newProgress(snapshot{})
+			work := newProgress(snapshot{}, status{})
 
 			for range longWait {
 				work.add(snapshot{activity: tc.activity})

@@ -25,6 +25,7 @@ type outcome struct {
 	stored       bool  // the API server has accepted it, and has not turned it back into the sample
 	reconciled   bool  // the operator has then reconciled
 	changedChild bool  // the operator has created or changed an object
+	neverIdle    bool  // the operator was busy all the time, both with it and with the sample's spec
 }
 
 // storedOutcome returns the outcome of a variant that was stored after the snapshot before.
@@ -50,6 +51,11 @@ func (t *trial) wasReconciled() bool {
 // rejected only the update, the field is merely immutable.
 func (t *trial) wasRejected() bool {
 	return !t.update.stored && t.creation.rejection != nil
+}
+
+// wasNeverIdle reports whether the operator was busy throughout the update or the creation.
+func (t *trial) wasNeverIdle() bool {
+	return t.update.neverIdle || t.creation.neverIdle
 }
 
 // needsCreation reports whether a new object can show more than the update has.
@@ -91,35 +97,40 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 	if err != nil {
 		return outcome{}, err
 	}
-	return storedOutcome(before, after), c.changeBack(ctx, v, after)
+
+	result := storedOutcome(before, after)
+	result.neverIdle, err = c.changeBack(ctx, v, after)
+	return result, err
 }
 
-// changeBack gives the sample's spec back to the object, which has that of v. Some changes cannot
-// be undone, such as a larger volume. In that case, it replaces the object.
-func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant reaction) error {
+// changeBack gives the sample's spec back to the object, which has that of v. If the change cannot
+// be undone, as with a larger volume, it replaces the object. It reports whether the operator was
+// never idle with either spec.
+func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant reaction) (neverIdle bool, err error) {
 	changed, err := c.setSpec(ctx, withVariant.obj, c.ownSpec.Spec)
 	if err != nil && !errors.Is(err, errRejected) {
-		return fmt.Errorf("after the change back: %w", err)
+		return false, fmt.Errorf("after the change back: %w", err)
 	}
 	if !changed {
-		return c.replaceWithSample(ctx, v)
+		return false, c.replaceWithSample(ctx, v)
 	}
 
 	after, err := c.settleOnSample(ctx, withVariant.snapshot, untilComplete, c.sample.status())
 	if err != nil {
-		return fmt.Errorf("after the change back: %w", err)
+		return false, fmt.Errorf("after the change back: %w", err)
 	}
 
 	// One busy wait may be a long rollout. Two in a row, with different specs, will not end.
-	if withVariant.neverIdle && after.neverIdle {
+	neverIdle = withVariant.neverIdle && after.neverIdle
+	if neverIdle {
 		if err := c.checkCanGoOn(withVariant); err != nil {
-			return err
+			return neverIdle, err
 		}
 	}
 	if !c.hasRecovered(after.snapshot) {
-		return c.replaceWithSample(ctx, c.ownSpec)
+		return neverIdle, c.replaceWithSample(ctx, c.ownSpec)
 	}
-	return nil
+	return neverIdle, nil
 }
 
 // tryCreation creates the object with the spec of v, lets the operator react, and deletes the
@@ -149,7 +160,8 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 		return outcome{}, err
 	}
 	result := storedOutcome(before, after)
-	if after.neverIdle && c.sample.neverIdle {
+	result.neverIdle = after.neverIdle && c.sample.neverIdle
+	if result.neverIdle {
 		if err := c.checkCanGoOn(after); err != nil {
 			return result, err
 		}
