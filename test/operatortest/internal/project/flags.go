@@ -5,6 +5,7 @@ package project
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,49 +24,84 @@ var addressFlags = map[string]string{
 }
 
 // takesAddressFlags reports whether ./cmd may be a program that accepts addressFlags. It reads the
-// source, because running an unknown program could reach a real cluster. In doubt it returns true,
-// since earlier releases passed the flags to every project.
+// source, because running an unknown program could reach a real cluster.
 func takesAddressFlags(ctx context.Context, dir string) bool {
-	// This settles it for the usual project from wherry new, without a call of go list.
-	mainFile, _ := os.ReadFile(filepath.Join(dir, "cmd", "main.go"))
-	if namesAddressFlags(string(mainFile)) {
+	found, err := findAddressFlags(ctx, dir)
+	if err != nil {
+		// If the source cannot be read, assume the flags, which earlier releases passed to every
+		// project. The build then explains what is wrong.
 		return true
+	}
+	return found
+}
+
+// findAddressFlags reports whether the source of ./cmd suggests that it accepts addressFlags. It
+// searches the main file, then the project's own packages, and then the libraries, because each
+// step is slower than the one before.
+func findAddressFlags(ctx context.Context, dir string) (bool, error) {
+	cmdDir := filepath.Join(dir, "cmd")
+	mainFile, _ := os.ReadFile(filepath.Join(cmdDir, "main.go")) // func main may be in another file
+	if namesAddressFlags(string(mainFile)) {
+		return true, nil
 	}
 
 	packages, err := ownPackages(ctx, dir)
-	if err != nil || len(packages) == 0 {
-		return true // the build explains what is wrong
+	if err != nil {
+		return false, err
 	}
-	i := slices.IndexFunc(packages, func(p *goPackage) bool { return p.isMain() && p.isIn(filepath.Join(dir, "cmd")) })
+	if len(packages) == 0 {
+		return false, errors.New("the project has no Go packages")
+	}
+	i := slices.IndexFunc(packages, func(p *goPackage) bool { return p.isMain() && p.isIn(cmdDir) })
 	if i < 0 {
-		return false
+		return false, nil // there is no program in ./cmd
 	}
 	main := packages[i]
 
-	own := sourceOf(filter(packages, func(p *goPackage) bool { return p == main || main.dependsOn(p.ImportPath) }))
-	switch {
-	case hasScaffold(dir) && !strings.Contains(own, `"`+controllerRuntime+`"`):
-		return true // the scaffold's main, whose author may have put the flags' names together in a loop
-	case namesAddressFlags(own):
-		return true
-	case checkUsesWherry([]*goPackage{main}) != nil && mayComputeAddressFlags(own):
-		return true // it cannot run as a migrated program, so it loses none of their protection
+	ownSource := sourceOf(filter(packages, func(p *goPackage) bool { return p == main || main.dependsOn(p.ImportPath) }))
+	if ownSourceHasFlags(dir, main, ownSource) {
+		return true, nil
 	}
 
-	// A library may define some of the flags.
 	linked, err := listPackages(ctx, dir, "-deps", main.ImportPath)
 	if err != nil {
-		return true
+		return false, err
 	}
-	libraries := filter(linked, func(p *goPackage) bool { return !p.isFramework() })
-	all := own + sourceOf(libraries)
+	librarySource := sourceOf(filter(linked, func(p *goPackage) bool { return !p.isFramework() }))
+	return hasFlagsWithLibraries(ownSource, librarySource), nil
+}
 
-	// pflag can ignore the other flags, which an operator without webhooks does not need.
-	hasUsualFlags := strings.Contains(all, "health-probe-bind-address") && strings.Contains(all, "metrics-bind-address")
-	if hasUsualFlags && strings.Contains(own, "UnknownFlags") {
+// ownSourceHasFlags reports whether the project's own code suggests that main accepts addressFlags.
+// source is the text of main and of the project's packages that it imports.
+func ownSourceHasFlags(dir string, main *goPackage, source string) bool {
+	// The main that wherry new writes has the flags, even if its author has since built their names
+	// in a loop. A main that imports controller-runtime is not that one.
+	isScaffoldedMain := hasScaffold(dir) && !strings.Contains(source, `"`+controllerRuntime+`"`)
+	if isScaffoldedMain || namesAddressFlags(source) {
 		return true
 	}
-	return namesAddressFlags(all)
+
+	// Parts of names, as in "webhook-" + key, are weak evidence. If a program can run as a migrated
+	// one, that is the safer choice, because the test build then chooses its addresses. A program
+	// that still links controller-runtime or an older Wherry cannot, so the flags are its only way
+	// to run.
+	canRunAsMigrated := checkUsesWherry([]*goPackage{main}) == nil
+	return !canRunAsMigrated && mayComputeAddressFlags(source)
+}
+
+// hasFlagsWithLibraries reports whether a program accepts addressFlags if the flags that its
+// libraries define are counted too.
+func hasFlagsWithLibraries(ownSource, librarySource string) bool {
+	source := ownSource + librarySource
+
+	// An operator without webhooks needs only these two flags, and can tell pflag to ignore the
+	// others.
+	hasUsualFlags := strings.Contains(source, "health-probe-bind-address") && strings.Contains(source, "metrics-bind-address")
+	ignoresOtherFlags := strings.Contains(ownSource, "UnknownFlags")
+	if hasUsualFlags && ignoresOtherFlags {
+		return true
+	}
+	return namesAddressFlags(source)
 }
 
 // probeFlagDefinition matches a call such as StringVar(&address, "health-probe-bind-address", ...)
