@@ -21,27 +21,52 @@ const (
 	renderAdvice = "add a target render to the Makefile that prints"
 )
 
-// readMigrated finds the manifests and the main package of a migrated project. Its error lists
-// everything that prevents a rehearsal.
-func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project, error) {
-	if rendered.err == nil && rendered.source != defaultOverlay {
-		rendered.helmNamespace = namespaceInRecipe(ctx, dir)
+// obstacles are the problems that prevent a rehearsal. They are collected, so that the user sees
+// all of them at once. None is nil.
+type obstacles []error
+
+// add appends those of errs that are not nil.
+func (o *obstacles) add(errs ...error) {
+	for _, err := range errs {
+		if err != nil {
+			*o = append(*o, err)
+		}
 	}
-	p, manifestErrs := readMigratedManifests(dir, rendered)
+}
+
+// asError returns one error with a list item for each obstacle.
+func (o obstacles) asError() error {
+	var items strings.Builder
+	for _, err := range o {
+		items.WriteString("\n- " + strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "\n  "))
+	}
+	return fmt.Errorf("cannot run this project's operator:%s\nSee compat/README.md#test-the-whole-operator in Wherry's repository", &items)
+}
+
+// readMigrated finds the manifests and the main package of a migrated project. Its error lists
+// everything that prevents a rehearsal, including renderErr if the manifests could not be rendered.
+func readMigrated(ctx context.Context, dir string, rendered rendering, renderErr error) (*Project, error) {
+	p, inManifests := readMigratedManifests(ctx, dir, rendered, renderErr)
 
 	packages, err := ownPackages(ctx, dir)
 	if err != nil {
-		return nil, listObstacles(append(manifestErrs, err))
+		return nil, append(inManifests, err).asError()
 	}
+
+	// Look for the main package even without the operator's container, to report its problems too.
 	var command []string
 	if p != nil {
 		command = p.Pod.Container.Command
 	}
 	main, mainErr := findMain(packages, dir, command)
 
-	if err := listObstacles(append([]error{checkUsesWherry(packages), mainErr}, manifestErrs...)); err != nil {
-		return nil, err
+	var all obstacles
+	all.add(checkUsesWherry(packages), mainErr)
+	all.add(inManifests...)
+	if p == nil || len(all) > 0 {
+		return nil, all.asError()
 	}
+
 	p.Layout.MigratedMain = mainFile(main, dir)
 	p.HasSeveralManagers = createsSeveralManagers(packages, main)
 	p.Source = rendered.source
@@ -49,56 +74,54 @@ func readMigrated(ctx context.Context, dir string, rendered rendering) (*Project
 	return p, nil
 }
 
-// listObstacles returns one error with a list item for each of errs. It returns nil if all are nil.
-func listObstacles(errs []error) error {
-	var items strings.Builder
-	for _, err := range errs {
-		if err != nil {
-			items.WriteString("\n- " + strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "\n  "))
-		}
-	}
-	if items.Len() == 0 {
-		return nil
-	}
-	return fmt.Errorf("cannot run this project's operator:%s\nSee compat/README.md#test-the-whole-operator in Wherry's repository", &items)
-}
+// readMigratedManifests returns the project that the manifests describe, and the obstacles in them.
+// The project is nil if an obstacle has kept it from finding the operator.
+func readMigratedManifests(ctx context.Context, dir string, rendered rendering, renderErr error) (*Project, obstacles) {
+	var found obstacles
+	prerequisites, err := readPrerequisites(dir)
+	found.add(err)
 
-// readMigratedManifests returns the manifests, and the results of all checks, which may be nil. If
-// it does not find the operator, the manifests are nil and there is an error.
-func readMigratedManifests(dir string, rendered rendering) (*Project, []error) {
-	prerequisites, prerequisitesErr := readPrerequisites(dir)
-	errs := []error{prerequisitesErr}
-
-	objects, err := migratedObjects(rendered)
+	if renderErr != nil {
+		return nil, append(found, renderErr)
+	}
+	objects, err := migratedObjects(rendered.text)
 	if err != nil {
-		return nil, append(errs, err)
+		return nil, append(found, err)
 	}
-	container, containerErr := operatorContainer(objects)
-	namespace := releaseNamespace(objects, container, rendered)
-	setNamespaces(objects, namespace)
 
-	errs = append(errs, checkCertificates(objects)...)
-	if containerErr != nil {
-		return nil, append(errs, containerErr)
+	var helmNamespace string
+	if rendered.source != defaultOverlay {
+		helmNamespace = namespaceInRecipe(ctx, dir)
 	}
+
+	// Don't return containerErr yet, because the certificates can be checked without the container.
+	container, containerErr := operatorContainer(objects)
+	namespace := releaseNamespace(objects, container, rendered, helmNamespace)
+	setNamespaces(objects, namespace)
+	found.add(checkCertificates(objects)...)
+	if containerErr != nil {
+		return nil, append(found, containerErr)
+	}
+
 	p, err := newProject(dir, objects, container, prerequisites)
 	if err != nil {
-		return nil, append(errs, err)
+		return nil, append(found, err)
 	}
-
 	p.ReleaseNamespace = namespace
-	p.isChart = rendered.helmNamespace != "" || helmOutput.Match(rendered.text)
-	p.allowsUncalledHooks = true
+	p.isChart = helmNamespace != "" || helmOutput.Match(rendered.text)
 	p.HasOwnCA = slices.ContainsFunc(objects, hasServiceHooks) && !usesCertManager(objects)
-	return p, append(errs, p.findServices(), checkCommand(p.Pod.Container.Command))
+
+	// findServices sets p.Services. It must skip the webhooks that are never called.
+	p.allowsUncalledHooks = true
+	servicesErr := p.findServices()
+
+	found.add(servicesErr, checkCommand(p.Pod.Container.Command))
+	return p, found
 }
 
 // migratedObjects returns the objects to install.
-func migratedObjects(rendered rendering) ([]*unstructured.Unstructured, error) {
-	if rendered.err != nil {
-		return nil, rendered.err
-	}
-	objects, err := decode(rendered.text)
+func migratedObjects(manifests []byte) ([]*unstructured.Unstructured, error) {
+	objects, err := decode(manifests)
 	if err != nil {
 		return nil, fmt.Errorf("%w\nmake render must print only the manifests, and send other text to standard error", err)
 	}

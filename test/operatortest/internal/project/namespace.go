@@ -27,33 +27,48 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
 
 // releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
-// helm install, which takes it from a flag or from the user's kubeconfig. Unless the recipe has
-// that flag, it shows only where the chart must write it out, such as in the subjects of a binding.
-func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering) string {
-	if rendered.helmNamespace != "" && !isOutsideChart(rendered.text, container) {
-		return rendered.helmNamespace
-	}
-	if rendered.source == defaultOverlay {
-		return metav1.NamespaceDefault // it is no chart, so a guess could only hide a mistake
+// helm install, which takes it from a flag or from the user's kubeconfig. helmNamespace is that
+// flag in the recipe of make render, or "" if the recipe has none.
+func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering, helmNamespace string) string {
+	if helmNamespace != "" && !isOutsideChart(rendered.text, container) {
+		return helmNamespace
 	}
 
-	p := &Project{Objects: objects}
-	if p.findOperator(container) != nil {
-		return metav1.NamespaceDefault // the caller reports the missing operator
-	}
-
-	if p.Pod.Namespace != "" {
-		if helmOutput.Match(rendered.text) || p.Has(rbacv1.ServiceAccountKind, "", p.Pod.Account) {
-			return p.Pod.Namespace
+	// config/default is not a chart, so a guess could only hide a mistake there.
+	if rendered.source != defaultOverlay {
+		if namespace, ok := guessNamespace(objects, container, rendered.text); ok {
+			return namespace
 		}
-		return metav1.NamespaceDefault // as with kubectl
+	}
+	return metav1.NamespaceDefault // as with kubectl
+}
+
+// guessNamespace returns the namespace for which the manifests seem to have been rendered, if they
+// show one. A chart reveals it only where it must write it out, such as in the subjects of a
+// binding.
+func guessNamespace(objects []*unstructured.Unstructured, container string, manifests []byte) (namespace string, ok bool) {
+	pod, found := findOperatorPod(objects, container)
+	if !found {
+		return "", false
 	}
 
-	bound := boundNamespaces(objects, p.Pod.Account)
-	if len(bound) == 0 || slices.Contains(bound, metav1.NamespaceDefault) {
-		return metav1.NamespaceDefault
+	if pod.Namespace != "" {
+		// A pod's ServiceAccount must be in the pod's namespace, so one without a namespace is
+		// meant to be installed there.
+		isAccountWithoutNamespace := func(object *unstructured.Unstructured) bool {
+			return object.GetKind() == rbacv1.ServiceAccountKind && object.GetName() == pod.Account && object.GetNamespace() == ""
+		}
+		if helmOutput.Match(manifests) || slices.ContainsFunc(objects, isAccountWithoutNamespace) {
+			return pod.Namespace, true
+		}
+		return "", false
 	}
-	return bound[0]
+
+	bound := boundNamespaces(objects, pod.Account)
+	if len(bound) == 0 || slices.Contains(bound, metav1.NamespaceDefault) {
+		return "", false
+	}
+	return bound[0], true
 }
 
 // documentSeparator matches the start of the line between two YAML documents.
@@ -73,8 +88,8 @@ func isOutsideChart(text []byte, container string) bool {
 		return false // migratedObjects reports invalid manifests
 	}
 
-	plain := &Project{Objects: objects}
-	return plain.findOperator(container) == nil
+	_, found := findOperatorPod(objects, container)
+	return found
 }
 
 // boundNamespaces returns the namespaces in which the role bindings expect the named ServiceAccount.

@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 )
 
@@ -30,41 +31,41 @@ type Pod struct {
 	volumes []corev1.Volume
 }
 
-// findOperator fills in the fields that describe the operator's pod. It prefers a Deployment,
-// because a DaemonSet that ships alongside one is the operator's node agent.
-func (p *Project) findOperator(container string) error {
-	if p.findWorkload("Deployment", container) {
-		return nil
+// findOperatorPod returns the pod that has the named container. It prefers a Deployment, because a
+// DaemonSet that ships alongside one is the operator's node agent.
+func findOperatorPod(objects []*unstructured.Unstructured, container string) (pod Pod, found bool) {
+	if pod, found := findPodOf("Deployment", objects, container); found {
+		return pod, true
 	}
-	if p.findWorkload("DaemonSet", container) {
-		p.Pod.Node = SimulatedNode
-		return nil
+	if pod, found := findPodOf("DaemonSet", objects, container); found {
+		pod.Node = SimulatedNode
+		return pod, true
 	}
-	return fmt.Errorf("the manifests have no valid Deployment or DaemonSet with a container %q: see make render", container)
+	return Pod{}, false
 }
 
-// findWorkload looks for the first object of the given kind that has the named container.
-// If there is one, it records that object's pod as the operator's, and returns true.
-func (p *Project) findWorkload(kind, container string) bool {
-	for _, object := range p.Objects {
+// findPodOf returns the pod of the first workload of the given kind that has the named container.
+func findPodOf(kind string, objects []*unstructured.Unstructured, container string) (pod Pod, found bool) {
+	for _, object := range objects {
 		if object.GroupVersionKind() != appsv1.SchemeGroupVersion.WithKind(kind) {
 			continue
 		}
 
-		pod := As[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
-		for _, c := range pod.Spec.Containers {
+		template := As[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
+		for _, c := range template.Spec.Containers {
 			if c.Name == container {
-				p.Pod.Namespace = object.GetNamespace()
-				p.Pod.Account = cmp.Or(pod.Spec.ServiceAccountName, "default")
-				p.Pod.Workload = object.GetName()
-				p.Pod.labels = pod.Labels
-				p.Pod.Container = c
-				p.Pod.volumes = pod.Spec.Volumes
-				return true
+				return Pod{
+					Namespace: object.GetNamespace(),
+					Account:   cmp.Or(template.Spec.ServiceAccountName, "default"),
+					Workload:  object.GetName(),
+					Container: c,
+					labels:    template.Labels,
+					volumes:   template.Spec.Volumes,
+				}, true
 			}
 		}
 	}
-	return false
+	return Pod{}, false
 }
 
 // Flag returns the last value of the named flag in the operator's arguments, or "" if it is not

@@ -5,6 +5,7 @@ package project
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -84,17 +85,18 @@ func Parse(dir string, text []byte) (*Project, error) {
 // newProject finds the operator in objects by the name of its container, and adds the
 // prerequisites.
 func newProject(dir string, objects []*unstructured.Unstructured, container string, prerequisites []prerequisite) (*Project, error) {
+	// Don't search the prerequisites, which may include the Deployment of another operator.
+	pod, found := findOperatorPod(objects, container)
+	if !found {
+		return nil, fmt.Errorf("the manifests have no valid Deployment or DaemonSet with a container %q: see make render", container)
+	}
+
 	p := &Project{
 		Dir:                dir,
 		Objects:            objects,
+		Pod:                pod,
 		certificateSecrets: certificateSecrets(objects),
 		prerequisiteFiles:  map[*unstructured.Unstructured]string{},
-	}
-
-	// Find the operator before adding the prerequisites, which may include the Deployment of
-	// another operator.
-	if err := p.findOperator(container); err != nil {
-		return nil, err
 	}
 	for _, extra := range prerequisites {
 		p.Objects = append(p.Objects, extra.object)

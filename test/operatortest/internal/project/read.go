@@ -16,12 +16,15 @@ import (
 // render, ./cmd and flags for all addresses, the rehearsal passes those flags. Any other project
 // counts as migrated from controller-runtime, and gets the build that package testbuild describes.
 func Read(ctx context.Context, dir string) (*Project, error) {
-	rendered := makeRender(ctx, dir)
-	if errors.Is(rendered.err, errNoRenderTarget) || !takesAddressFlags(ctx, dir) {
-		return readMigrated(ctx, dir, rendered.orDefaultOverlay(ctx, dir))
+	rendered, err := makeRender(ctx, dir)
+	isMigrated := errors.Is(err, errNoRenderTarget) || !takesAddressFlags(ctx, dir)
+	if isMigrated {
+		rendered, err = orDefaultOverlay(ctx, dir, rendered, err)
+		return readMigrated(ctx, dir, rendered, err)
 	}
-	if rendered.err != nil {
-		return nil, rendered.err
+
+	if err != nil {
+		return nil, err
 	}
 	return Parse(dir, rendered.text)
 }

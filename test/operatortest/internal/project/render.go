@@ -17,31 +17,28 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 )
 
-// A rendering is the result of the command that prints a project's manifests.
+// A rendering is the output of the command that prints a project's manifests.
 type rendering struct {
 	text   []byte
 	stderr string
-	err    error
 
 	source  string // "make render" or defaultOverlay
 	warning string // says why the output of make render was not used, or is empty
-
-	helmNamespace string // the result of namespaceInRecipe
 }
 
 var errNoRenderTarget = errors.New("the project has no make target render")
 
 // makeRender runs make render. The error is errNoRenderTarget if the project has no such target.
-func makeRender(ctx context.Context, dir string) rendering {
+func makeRender(ctx context.Context, dir string) (rendering, error) {
 	if _, err := os.Stat(filepath.Clean(dir)); err != nil {
-		return rendering{err: fmt.Errorf("%w: set Dir in operatortest.Options to the project's root directory", err)}
+		return rendering{}, fmt.Errorf("%w: set Dir in operatortest.Options to the project's root directory", err)
 	}
 	if !hasScaffold(dir) && lacksRenderTarget(ctx, dir) {
-		return rendering{err: errNoRenderTarget}
+		return rendering{}, errNoRenderTarget
 	}
 
 	text, stderr, err := process.Outputs(ctx, dir, "make", "--silent", "--no-print-directory", "render")
-	return rendering{text: text, stderr: stderr, err: err, source: "make render"}
+	return rendering{text: text, stderr: stderr, source: "make render"}, err
 }
 
 // noRenderRule matches make's error for the missing target, with the quotes of GNU make 3 and 4. It
@@ -76,31 +73,49 @@ func dryRunRender(ctx context.Context, dir string, flags ...string) ([]byte, err
 	return cmd.CombinedOutput()
 }
 
-// orDefaultOverlay returns the result of make render, or that of config/default if there is no such
-// target or it has printed nothing.
-func (r rendering) orDefaultOverlay(ctx context.Context, dir string) rendering {
-	// An empty output is no error, because a pattern rule or a directory named render lets make
-	// succeed without such a target. But so does a pipeline whose first program is missing.
-	isEmpty := r.err == nil && len(bytes.TrimSpace(r.text)) == 0
-	if !isEmpty && !errors.Is(r.err, errNoRenderTarget) {
-		return r
+// orDefaultOverlay takes the results of makeRender. It returns them unchanged, unless the project
+// has no such target or the target has printed nothing. In those cases, it renders config/default.
+func orDefaultOverlay(ctx context.Context, dir string, rendered rendering, renderErr error) (rendering, error) {
+	switch {
+	case errors.Is(renderErr, errNoRenderTarget):
+		return renderDefaultOverlay(ctx, dir)
+	case renderErr != nil:
+		return rendering{}, renderErr
+	case len(bytes.TrimSpace(rendered.text)) == 0:
+		return replaceEmptyOutput(ctx, dir, rendered.stderr)
+	default:
+		return rendered, nil
+	}
+}
+
+// replaceEmptyOutput renders config/default after make render has succeeded without any output. If
+// the project does have that target, the warning or the error says that it has printed nothing.
+func replaceEmptyOutput(ctx context.Context, dir, stderr string) (rendering, error) {
+	// A pattern rule or a directory named render lets make succeed without such a target.
+	if stderr == "" {
+		lacksTarget := isRenderImplicit(ctx, dir)
+		if lacksTarget {
+			return renderDefaultOverlay(ctx, dir)
+		}
 	}
 
-	overlay := rendering{source: defaultOverlay}
-	overlay.text, overlay.err = buildDefaultOverlay(ctx, dir)
-	if !isEmpty || (r.stderr == "" && isRenderImplicit(ctx, dir)) {
-		return overlay
-	}
-
+	// The target may be broken, for example a pipeline whose first program is missing.
 	reason := "make render has printed no manifests"
-	if stderr := strings.TrimSpace(r.stderr); stderr != "" {
+	if stderr := strings.TrimSpace(stderr); stderr != "" {
 		reason += fmt.Sprintf(" (its standard error is %q)", stderr)
 	}
-	if overlay.err != nil {
-		overlay.err = fmt.Errorf("%s, and %w", reason, overlay.err)
+
+	overlay, err := renderDefaultOverlay(ctx, dir)
+	if err != nil {
+		return rendering{}, fmt.Errorf("%s, and %w", reason, err)
 	}
 	overlay.warning = reason + ", so " + defaultOverlay + " is tested instead. Let make render print the manifests that you ship."
-	return overlay
+	return overlay, nil
+}
+
+func renderDefaultOverlay(ctx context.Context, dir string) (rendering, error) {
+	text, err := buildDefaultOverlay(ctx, dir)
+	return rendering{text: text, source: defaultOverlay}, err
 }
 
 // buildDefaultOverlay runs kustomize. It avoids kubebuilder's make targets, because they download
