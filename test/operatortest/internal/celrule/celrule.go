@@ -46,18 +46,30 @@ func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 
 // Involves is like MayForbidZeroIn, but also counts a condition that relates several fields.
 func Involves(rule string, isField func(path string) bool) bool {
-	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
-		return slices.ContainsFunc(selection.FindAllString(condition, -1), isField)
-	})
+	for _, condition := range restrictions(rule) {
+		if reads(condition, isField) {
+			return true
+		}
+	}
+	return false
 }
 
 // Equates reports whether one condition reads both fields and is a comparison with == or !=, such
 // as "self.tls == has(self.secret)".
 func Equates(rule string, isField, isOther func(path string) bool) bool {
-	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
-		paths := selection.FindAllString(condition, -1)
-		return equation.MatchString(blankParentheses(condition)) && slices.ContainsFunc(paths, isField) && slices.ContainsFunc(paths, isOther)
-	})
+	for _, condition := range restrictions(rule) {
+		isEquation := equation.MatchString(blankParentheses(condition))
+		if isEquation && reads(condition, isField) && reads(condition, isOther) {
+			return true
+		}
+	}
+	return false
+}
+
+// reads reports whether condition has a path for which isField returns true.
+func reads(condition string, isField func(path string) bool) bool {
+	paths := selection.FindAllString(condition, -1)
+	return slices.ContainsFunc(paths, isField)
 }
 
 // onlyField returns the path of a field if condition reads only that field and what encloses it.

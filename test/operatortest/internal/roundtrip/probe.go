@@ -68,8 +68,7 @@ func setDefaults(object *unstructured.Unstructured, version Version, selected fu
 
 		// If this version forbids 0, as with a minimum of 1, it could not have stored a 0. A
 		// pointer would not help then, so the default is not to blame.
-		isBooleanOrNumber := f.zero() != nil
-		if isBooleanOrNumber && f.mayForbidZero() {
+		if f.isBooleanOrNumber() && f.mayForbidZero() {
 			return
 		}
 
