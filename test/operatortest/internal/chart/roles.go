@@ -81,16 +81,7 @@ func (in *installer) namespacedRoles() (objects []*object) {
 	for _, clusterRole := range in.ofKind("ClusterRole") {
 		role := in.demote(clusterRole, "Role")
 		if rules, ok := role.Object["rules"].([]any); ok {
-			// Drop rules with nonResourceURLs, which the API server rejects in a Role. Unless the
-			// operator grants permissions itself, also remove the cluster-scoped reviews, and drop
-			// the rules that this leaves empty.
-			role.Object["rules"] = slices.DeleteFunc(rules, func(rule any) bool {
-				f, _ := rule.(fields)
-				if f["nonResourceURLs"] != nil {
-					return true
-				}
-				return !in.grantsRights() && !removeReviews(f)
-			})
+			role.Object["rules"] = in.rulesForRole(rules)
 		}
 
 		roles[clusterRole.GetName()] = role
@@ -100,35 +91,70 @@ func (in *installer) namespacedRoles() (objects []*object) {
 		}
 	}
 
-	// rebind points a binding at the Role that replaces its ClusterRole, and returns a copy of that
-	// Role. If the binding refers to anything else, such as the built-in ClusterRole view, rebind
-	// leaves it alone and returns nil.
-	rebind := func(binding *object) *object {
-		for _, ref := range find(binding.Object, "roleRef") {
-			if role := roles[textAt(ref, "name")]; role != nil && ref["kind"] == "ClusterRole" {
-				ref["kind"], ref["name"] = "Role", role.GetName()
-				return role.DeepCopy()
-			}
-		}
-		return nil
-	}
-
 	for _, clusterBinding := range in.ofKind("ClusterRoleBinding") {
 		binding := in.demote(clusterBinding, "RoleBinding")
-		rebind(binding)
+		if role, found := replacementRole(binding, roles); found {
+			setRoleRef(binding, role)
+		}
 		objects = append(objects, binding)
 	}
 
 	// An existing RoleBinding may refer to a replaced ClusterRole too. It then needs the Role in
 	// its own namespace, and the updated binding supersedes the installer's.
 	for _, binding := range in.ofKind("RoleBinding") {
-		binding = binding.DeepCopy()
-		if role := rebind(binding); role != nil {
-			role.SetNamespace(binding.GetNamespace())
-			objects = append(objects, role, binding)
+		role, found := replacementRole(binding, roles)
+		if !found {
+			continue
 		}
+
+		role, binding = role.DeepCopy(), binding.DeepCopy()
+		role.SetNamespace(binding.GetNamespace())
+		setRoleRef(binding, role)
+		objects = append(objects, role, binding)
 	}
 	return objects
+}
+
+// rulesForRole returns those rules of a ClusterRole that belong in the Role that replaces it.
+// Unless the operator grants permissions itself, it also edits them to remove the cluster-scoped
+// reviews.
+func (in *installer) rulesForRole(rules []any) []any {
+	keepReviews := in.grantsRights()
+
+	kept := []any{} // not nil, which would be written as null
+	for _, item := range rules {
+		rule, _ := item.(fields)
+		if rule["nonResourceURLs"] != nil {
+			continue // the API server rejects these in a Role
+		}
+
+		isNeeded := true
+		if !keepReviews {
+			isNeeded = removeReviews(rule)
+		}
+		if isNeeded {
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+// replacementRole returns the Role that replaces the ClusterRole of binding, given the Roles by the
+// names of their ClusterRoles. It finds none for a binding to a Role, or to a ClusterRole that is
+// not in the installer, such as view.
+func replacementRole(binding *object, roles map[string]*object) (role *object, found bool) {
+	if textAt(binding.Object, "roleRef", "kind") != "ClusterRole" {
+		return nil, false
+	}
+	role, found = roles[textAt(binding.Object, "roleRef", "name")]
+	return role, found
+}
+
+// setRoleRef points binding at role.
+func setRoleRef(binding, role *object) {
+	for _, ref := range find(binding.Object, "roleRef") {
+		ref["kind"], ref["name"] = "Role", role.GetName()
+	}
 }
 
 // binds reports whether any ClusterRoleBinding in the installer refers to role.
