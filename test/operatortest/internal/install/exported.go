@@ -53,73 +53,105 @@ func (i *Installer) adaptPrerequisite(object *unstructured.Unstructured) {
 // are kept, because the garbage collector leaves those alone.
 func (i *Installer) removeOwners(object *unstructured.Unstructured) {
 	owners := object.GetOwnerReferences()
-	kept := slices.DeleteFunc(slices.Clone(owners), func(owner metav1.OwnerReference) bool {
-		kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
-		_, err := i.options.Client.RESTMapper().RESTMapping(kind.GroupKind(), kind.Version)
-		// A kind is not unknown if its CRD is in the manifests and merely has yet to be applied.
-		if meta.IsNoMatchError(err) && i.project.CRDSpec(kind.GroupKind()).Group == "" {
-			return false
+	kept := []metav1.OwnerReference{}
+	for _, owner := range owners {
+		if !i.isKnownKind(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)) {
+			kept = append(kept, owner)
+			continue
 		}
-
 		i.warn(object, fmt.Sprintf("is installed without its reference to the owner %s %s, so that it is not garbage collected",
 			owner.Kind, owner.Name))
-		return true
-	})
+	}
 
 	if len(kept) < len(owners) {
 		object.SetOwnerReferences(kept)
 	}
 }
 
+// isKnownKind asks the cluster whether it serves kind, and assumes so if discovery fails. A kind
+// also counts as known if its CRD is in the manifests and merely has yet to be applied.
+func (i *Installer) isKnownKind(kind schema.GroupVersionKind) bool {
+	_, err := i.options.Client.RESTMapper().RESTMapping(kind.GroupKind(), kind.Version)
+	if !meta.IsNoMatchError(err) {
+		return true
+	}
+	return i.project.CRDSpec(kind.GroupKind()).Group != ""
+}
+
 // releaseAddresses handles err, the result of applying object. If object is a prerequisite Service
 // and the server has rejected its IP addresses or node ports, releaseAddresses removes them, so
 // that the server allocates new ones. It reports whether it removed anything.
 func (i *Installer) releaseAddresses(object *unstructured.Unstructured, err error) bool {
-	if err == nil || i.project.PrerequisiteFile(object) == "" || object.GetAPIVersion() != "v1" || object.GetKind() != "Service" {
+	isService := object.GetAPIVersion() == "v1" && object.GetKind() == "Service"
+	if err == nil || !isService || i.project.PrerequisiteFile(object) == "" {
 		return false
 	}
 
-	spec, _ := object.Object["spec"].(map[string]any)
-	var removed []string
-	remove := func(fields map[string]any, keys ...string) {
-		for _, key := range keys {
-			if fields[key] != nil {
-				delete(fields, key)
-				removed = append(removed, key)
-			}
-		}
-	}
-
 	message := strings.ToLower(err.Error())
-	if strings.Contains(message, "spec.clusterip") || strings.Contains(message, "spec.ipfamil") {
-		remove(spec, "ipFamilies", "ipFamilyPolicy")
-		typedSpec := project.As[corev1.Service](object).Spec
-		// Remove only real addresses. The value None, which makes a Service headless, must stay.
-		if slices.ContainsFunc(append(typedSpec.ClusterIPs, typedSpec.ClusterIP), func(ip string) bool {
-			return net.ParseIP(ip) != nil
-		}) {
-			remove(spec, "clusterIP", "clusterIPs")
-		}
+	removed := removeRejectedIPs(object, message)
+	removed = append(removed, removeRejectedNodePorts(object, message)...)
+	if len(removed) == 0 {
+		return false
 	}
 
+	i.warn(object, fmt.Sprintf("is installed without its %s, because of this error: %v", strings.Join(removed, ", "), err))
+	return true
+}
+
+// removeRejectedIPs removes the IP addresses and families of a Service if the server's message, in
+// lower case, names either. It returns the names of the removed fields.
+func removeRejectedIPs(service *unstructured.Unstructured, message string) []string {
+	if !strings.Contains(message, "spec.clusterip") && !strings.Contains(message, "spec.ipfamil") {
+		return nil
+	}
+
+	spec, _ := service.Object["spec"].(map[string]any)
+	removed := removeFields(spec, "ipFamilies", "ipFamilyPolicy")
+
+	// Remove only real addresses. The value None, which makes a Service headless, must stay.
+	typedSpec := project.As[corev1.Service](service).Spec
+	isAddress := func(ip string) bool { return net.ParseIP(ip) != nil }
+	if isAddress(typedSpec.ClusterIP) || slices.ContainsFunc(typedSpec.ClusterIPs, isAddress) {
+		removed = append(removed, removeFields(spec, "clusterIP", "clusterIPs")...)
+	}
+	return removed
+}
+
+// removeRejectedNodePorts removes those node ports of a Service that the server's message, in lower
+// case, names. It returns the names of the removed fields.
+func removeRejectedNodePorts(service *unstructured.Unstructured, message string) []string {
 	// "may not be used when" means that the Service's type allows no node port. That is a mistake
 	// in the file, which any cluster would reject.
-	if strings.Contains(message, "nodeport") && !strings.Contains(message, "may not be used when") {
-		if strings.Contains(message, "healthcheck") {
-			remove(spec, "healthCheckNodePort")
-		}
-		ports, _ := spec["ports"].([]any)
-		for index, port := range ports {
-			if fields, _ := port.(map[string]any); strings.Contains(message, fmt.Sprintf("spec.ports[%d].nodeport", index)) {
-				remove(fields, "nodePort")
-			}
-		}
+	if !strings.Contains(message, "nodeport") || strings.Contains(message, "may not be used when") {
+		return nil
 	}
 
-	if len(removed) > 0 {
-		i.warn(object, fmt.Sprintf("is installed without its %s, because of this error: %v", strings.Join(removed, ", "), err))
+	var removed []string
+	spec, _ := service.Object["spec"].(map[string]any)
+	if strings.Contains(message, "healthcheck") {
+		removed = removeFields(spec, "healthCheckNodePort")
 	}
-	return len(removed) > 0
+
+	ports, _ := spec["ports"].([]any)
+	for index, port := range ports {
+		if strings.Contains(message, fmt.Sprintf("spec.ports[%d].nodeport", index)) {
+			fields, _ := port.(map[string]any)
+			removed = append(removed, removeFields(fields, "nodePort")...)
+		}
+	}
+	return removed
+}
+
+// removeFields deletes the named fields of a JSON object, and returns the names of those that were
+// set.
+func removeFields(fields map[string]any, names ...string) (removed []string) {
+	for _, name := range names {
+		if fields[name] != nil {
+			delete(fields, name)
+			removed = append(removed, name)
+		}
+	}
+	return removed
 }
 
 // warn logs a warning about a prerequisite. text continues a sentence whose subject is the object.
