@@ -49,14 +49,14 @@ func (c *Checker) Note(e audit.Event, mapper meta.RESTMapper) {
 	switch {
 	case e.IsForbidden():
 		c.authorizer.noteForbidden(e)
-	case e.IsConflict():
-		c.authorizer.noteConflict(e)
 	case e.IsWrite():
 		c.owners.note(e)
 		c.authorizer.noteWrite(e)
 	}
-	c.authorizer.noteStatefulSet(e, mapper)
-	c.authorizer.noteDryRun(e)
+
+	for _, p := range optionalRequests(e, mapper) {
+		c.authorizer.excuse(p)
+	}
 }
 
 // Missing returns the permissions that the operator has lacked so far, in no particular order.

@@ -27,72 +27,80 @@ func isOptionalList(attrs *authorizationv1.ResourceAttributes) bool {
 	return attrs.LabelSelector != nil && slices.ContainsFunc(attrs.LabelSelector.Requirements, isMark)
 }
 
-// Package keep tries two get requests that it can do without, so they are no missing permissions.
-// The audit event of the related apply identifies each. It can arrive before or after the get.
+// optionalRequests returns the requests that package keep sends along with the write in e, but can
+// do without. The authorizer cannot tell them from the reconciler's own requests, so only the audit
+// event of that write identifies them. The event can arrive before or after such a request.
+func optionalRequests(e audit.Event, mapper meta.RESTMapper) []missing.Permission {
+	var optional []missing.Permission
+	ref := e.ObjectRef
 
-// noteConflict excuses the get of a child that follows a conflict.
-func (a *authorizer) noteConflict(e audit.Event) {
-	if ref := e.ObjectRef; appliedChild(e) != nil {
-		a.excuse(missing.Permission{Verb: "get", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace, Name: ref.Name})
+	// After a conflict, keep tries to get the child.
+	if e.IsConflict() && appliedChild(e) != nil {
+		getChild := missing.Permission{Verb: "get", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace, Name: ref.Name}
+		optional = append(optional, getChild)
 	}
+
+	if getOwner, found := getBeforeStatefulSet(e, mapper); found {
+		optional = append(optional, getOwner)
+	}
+
+	// Unlike an apply, a dry run of a creation has no name in its URL, so a rule with resourceNames
+	// does not allow it.
+	if isOptionalDryRun(e) {
+		optional = append(optional, missing.Permission{Verb: "create", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace})
+	}
+	return optional
 }
 
-// noteStatefulSet excuses the get of an owner before the creation of a StatefulSet that owns PVCs.
-func (a *authorizer) noteStatefulSet(e audit.Event, mapper meta.RESTMapper) {
-	if e.ObjectRef.Resource != "statefulsets" || !bytes.Contains(e.RequestObject, []byte(`"whenDeleted":"Delete"`)) {
-		return
+// getBeforeStatefulSet returns the get of the owner that keep has tried before the write in e, if
+// any. keep checks that the owner still exists before it creates a StatefulSet that has the rule
+// Replace, and whose PVCs are deleted with it.
+func getBeforeStatefulSet(e audit.Event, mapper meta.RESTMapper) (get missing.Permission, found bool) {
+	ownsPVCs := e.ObjectRef.Resource == "statefulsets" && bytes.Contains(e.RequestObject, []byte(`"whenDeleted":"Delete"`))
+	if !ownsPVCs {
+		return missing.Permission{}, false
 	}
+
 	child := appliedChild(e)
-	if child == nil || child.UID != "" { // only an update has a UID
-		return
-	}
-	if child.Annotations[testcontract.AppliedAnnotation] == "" {
-		return // keep sends the get only for the rule Replace, which adds this annotation
+	isCreation := child != nil && child.UID == "" // only an update has a UID
+	if !isCreation || !hasReplaceRule(child) {
+		return missing.Permission{}, false
 	}
 	owner := metav1.GetControllerOf(child)
 	if owner == nil {
-		return
+		return missing.Permission{}, false
 	}
 
 	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
 	mapping, err := mapper.RESTMapping(kind.GroupKind(), kind.Version)
 	if err != nil {
-		return // in doubt, the get is reported
+		return missing.Permission{}, false // in doubt, the get is reported
 	}
 
-	get := missing.Permission{Verb: "get", Group: kind.Group, Resource: mapping.Resource.Resource, Name: owner.Name}
+	get = missing.Permission{Verb: "get", Group: kind.Group, Resource: mapping.Resource.Resource, Name: owner.Name}
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
 		get.Namespace = e.ObjectRef.Namespace
 	}
-	a.excuse(get)
+	return get, true
 }
 
-// noteDryRun excuses the dry run of a creation with which keep explains a rejected update. Unlike an
-// apply, it has no name in its URL, so a rule with resourceNames does not allow it.
-func (a *authorizer) noteDryRun(e audit.Event) {
+// isOptionalDryRun reports whether e is the dry run of a creation with which keep merely explains a
+// rejected update. The rule Replace sends such a dry run too, but cannot do without it.
+func isOptionalDryRun(e audit.Event) bool {
+	if e.Verb != "create" || !e.IsDryRun() {
+		return false
+	}
+
 	var child metav1.PartialObjectMetadata
-	if e.Verb != "create" || !e.IsDryRun() || json.Unmarshal(e.RequestObject, &child) != nil {
-		return
+	if err := json.Unmarshal(e.RequestObject, &child); err != nil {
+		return false
 	}
-	if child.Labels[testcontract.ChildrenLabel] == "" {
-		return
-	}
-	if child.Annotations[testcontract.AppliedAnnotation] != "" {
-		return // the rule Replace, which adds this annotation, cannot do without the dry run
-	}
-
-	ref := e.ObjectRef
-	a.excuse(missing.Permission{Verb: "create", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace})
+	return child.Labels[testcontract.ChildrenLabel] != "" && !hasReplaceRule(&child)
 }
 
-// isExcused reports whether all requests for p were optional. a.mu must be held.
-func (a *authorizer) isExcused(p missing.Permission) bool { return a.needed[p] <= 0 }
-
-// excuse lets one request for p go unreported.
-func (a *authorizer) excuse(p missing.Permission) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.needed[a.asInMarkers(p)]--
+// hasReplaceRule reports whether keep writes child with the rule Replace, which adds an annotation.
+func hasReplaceRule(child *metav1.PartialObjectMetadata) bool {
+	return child.Annotations[testcontract.AppliedAnnotation] != ""
 }
 
 // appliedChild returns the body of the request if that is an apply of package keep, or else nil.
