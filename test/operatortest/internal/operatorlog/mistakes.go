@@ -28,6 +28,9 @@ var (
 // is the signal to rebuild and restart the operator.
 func (p *Process) Incomplete() context.Context { return p.incomplete }
 
+// LacksType reports whether the process has logged that its scheme lacks a type.
+func (p *Process) LacksType() bool { return p.incomplete.Err() != nil }
+
 // TakeTypes returns the missing types that were found since the last call.
 func (p *Process) TakeTypes() []missing.Type {
 	p.mu.Lock()

@@ -26,17 +26,6 @@ type restarts struct {
 // scheme lacks a type, runOperator rebuilds it with that type's package and starts it again.
 func (r *Rehearsal) runOperator(ctx context.Context) error {
 	for {
-		if r.operator != nil {
-			// This process lacks a type and may be exiting because of that, so ignore its status.
-			_ = r.operator.Stop(timeout)
-			if err := r.builder.AddTypes(ctx, r.output.Load().TakeTypes()); err != nil {
-				return err
-			}
-			if err := r.builder.Build(ctx); err != nil {
-				return err
-			}
-		}
-
 		if err := r.startOperator(ctx); err != nil {
 			return err
 		}
@@ -51,10 +40,25 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 			err = fmt.Errorf("%w%s", err, r.container.VolumeHint())
 		}
 
-		if r.output.Load().Incomplete().Err() == nil {
+		if !r.output.Load().LacksType() {
+			return err
+		}
+		if err := r.rebuildWithMissingTypes(ctx); err != nil {
 			return err
 		}
 	}
+}
+
+// rebuildWithMissingTypes stops an operator whose scheme lacks types, and builds it again with the
+// packages of those types.
+func (r *Rehearsal) rebuildWithMissingTypes(ctx context.Context) error {
+	// The process may already be exiting because of the missing type, so ignore its status.
+	_ = r.operator.Stop(timeout)
+
+	if err := r.builder.AddTypes(ctx, r.output.Load().TakeTypes()); err != nil {
+		return err
+	}
+	return r.builder.Build(ctx)
 }
 
 // superviseOperator starts the supervisor, which runs until StopOperator is called. It handles
@@ -70,16 +74,42 @@ func (r *Rehearsal) superviseOperator() {
 			case <-time.After(time.Second):
 				r.pollOperator(ctx)
 			case <-r.output.Load().Incomplete().Done():
-				r.restarts.mu.Lock()
-				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator, because a type is missing from its scheme. "+
-					"Its webhooks are unavailable until then, so retry any write that fails.")
-				if err := r.runOperator(ctx); err != nil && ctx.Err() == nil {
-					r.fail(err)
-				}
-				r.restarts.mu.Unlock()
+				r.restartWithMissingTypes(ctx)
 			}
 		}
 	})
+}
+
+// restartWithMissingTypes replaces an operator whose scheme lacks types, and keeps WithOperator
+// waiting until the new one is ready. An error fails the rehearsal, unless ctx has been canceled.
+func (r *Rehearsal) restartWithMissingTypes(ctx context.Context) {
+	r.restarts.mu.Lock()
+	defer r.restarts.mu.Unlock()
+	_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator, because a type is missing from its scheme. "+
+		"Its webhooks are unavailable until then, so retry any write that fails.")
+
+	err := r.rebuildWithMissingTypes(ctx)
+	if err == nil {
+		err = r.runOperator(ctx)
+	}
+	if err != nil && ctx.Err() == nil {
+		r.fail(err)
+	}
+}
+
+// stopSupervisor stops the supervisor, if it has been started, and waits for it to exit.
+func (r *Rehearsal) stopSupervisor() {
+	if r.restarts.cancel == nil {
+		return
+	}
+
+	// Taking the lock lets a restart in progress finish first, because the new process may reveal
+	// more that is missing.
+	r.restarts.mu.RLock()
+	r.restarts.cancel()
+	r.restarts.mu.RUnlock()
+
+	r.restarts.running.Wait()
 }
 
 // pollOperator does the supervisor's regular work. It ignores errors, because it runs again soon.
@@ -100,13 +130,14 @@ func (r *Rehearsal) WithOperator(f func() error) error {
 	return f()
 }
 
-// isRestarting reports whether the supervisor is restarting the operator.
+// isRestarting reports whether the supervisor is restarting the operator, or waiting to begin. Only
+// a restart takes the write lock, so that is the case whenever the read lock is unavailable.
 func (r *Rehearsal) isRestarting() bool {
-	if !r.restarts.mu.TryRLock() {
-		return true
+	locked := r.restarts.mu.TryRLock()
+	if locked {
+		r.restarts.mu.RUnlock()
 	}
-	r.restarts.mu.RUnlock()
-	return false
+	return !locked
 }
 
 // RestartOperator stops the operator if it is running, starts a new process, and waits until that
@@ -135,16 +166,7 @@ func (r *Rehearsal) RestartOperator(ctx context.Context) error {
 // StopOperator stops the supervisor and the operator, and waits for both to exit. The cluster keeps
 // running.
 func (r *Rehearsal) StopOperator() error {
-	if r.restarts.cancel != nil {
-		// Let a restart in progress finish first, because the new process may reveal more that is
-		// missing.
-		_ = r.WithOperator(func() error {
-			r.restarts.cancel()
-			return nil
-		})
-		r.restarts.running.Wait()
-	}
-
+	r.stopSupervisor()
 	if r.operator == nil {
 		return nil
 	}
