@@ -1,0 +1,63 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatortest
+
+import (
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// warnOfLostFields prints a warning for each finding. The advice has a line of its own, which is
+// the same for all versions of the kind, so that warnOfTypos prints it only once.
+func (r *report) warnOfLostFields(kind string, findings []string, advice string) {
+	if len(findings) == 0 {
+		return
+	}
+
+	r.warnOfTypos(fmt.Sprintf("warning: converting %s objects may lose data. %s "+
+		"If a field needs specific values, set them in a sample of its version, and call CheckConversion with that sample. "+
+		"If you drop, move or compute a field on purpose, pass its path to CheckConversion.\n", kind, advice))
+	for _, finding := range findings {
+		r.warnOfTypos(fmt.Sprintf("warning: in a %s, %s.\n", kind, finding))
+	}
+}
+
+// A storedOnlyLoss has the lost fields that only the storage version of a kind has, as found with a
+// sample of another version.
+type storedOnlyLoss struct {
+	kind     schema.GroupKind
+	findings []string
+	advice   string
+}
+
+// postponeWarning keeps loss for warnOfStoredOnlyLosses, which runs at the end of the test.
+func (r *report) postponeWarning(loss storedOnlyLoss) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.storedOnlyLosses = append(r.storedOnlyLosses, loss)
+}
+
+// noteSampleOfStorageVersion records that CheckConversion was given kind in its storage version.
+func (r *report) noteSampleOfStorageVersion(kind schema.GroupKind) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.convertedFromStorage = append(r.convertedFromStorage, kind)
+}
+
+// warnOfStoredOnlyLosses prints the postponed warnings. It skips a kind that was also checked with
+// a sample of its storage version, because that sample has the values that the conversion needs,
+// and so gives the better verdict on the same fields.
+func (r *report) warnOfStoredOnlyLosses() {
+	r.mu.Lock()
+	losses, convertedFromStorage := r.storedOnlyLosses, r.convertedFromStorage
+	r.mu.Unlock()
+
+	for _, loss := range losses {
+		if !slices.Contains(convertedFromStorage, loss.kind) {
+			r.warnOfLostFields(loss.kind.Kind, loss.findings, loss.advice)
+		}
+	}
+}
