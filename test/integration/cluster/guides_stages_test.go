@@ -44,7 +44,9 @@ func TestGuideStagesIgnoreEventsOfOtherJobs(t *testing.T) {
 	unrelated.Spec.Template = template("unrelated", nil)
 	unrelated.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	create(t, unrelated)
-	scheduled := f.nightlyJob("missing")
+	create(t, newPVC(f.site.Namespace))
+	scheduled := f.nightlyJob("data")
+	f.finishJob(scheduled)
 	before := reconciles.Load()
 
 	// The queue merges events that come close together, so each round ends with a change of the
