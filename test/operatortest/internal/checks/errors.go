@@ -15,20 +15,20 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
-// errRejected marks an error with which the API server or a webhook has answered a write of the
-// check. Rejecting a variant is a correct way to handle it.
+// errRejected marks an error that the API server or a webhook returned for one of the check's
+// writes. Rejection is a correct way to handle a variant.
 var errRejected = errors.New("the API server has rejected a request")
 
-// errNeverIdle says that the operator does not come to rest with the sample's spec. Each step of
-// the check would then use up its whole limit, until go test times out.
+// errNeverIdle means that the operator never settles, even with the sample's spec. Continuing would
+// make every step of the check run to its limit, until go test times out.
 var errNeverIdle = errors.New("the operator is never idle, even with the sample's spec")
 
-// busyAdvice names the usual reasons why an operator is busy all the time.
+// busyAdvice gives the usual reasons why an operator is constantly busy.
 const busyAdvice = "Its reconciles may be dialing a pod, which is only simulated, or each may start the next. " +
 	"Give the operator a fake of what it calls."
 
-// rejectedFields returns the fields of the spec that the API server has named in a rejection. A
-// webhook's denial usually names none.
+// rejectedFields returns the spec fields named in the API server's rejection. A webhook's denial
+// usually names none.
 func rejectedFields(rejection error) []string {
 	response, ok := errors.AsType[*apierrors.StatusError](rejection)
 	if !ok || response.ErrStatus.Details == nil {
@@ -45,8 +45,8 @@ func rejectedFields(rejection error) []string {
 	return fields
 }
 
-// isTolerable reports whether a correct operator can cause err, so that it must not fail the test.
-// For example, a webhook may deny each deletion, and a cleanup may take longer than WaitTimeout.
+// isTolerable reports whether a correct operator can cause err, in which case it must not fail the
+// test. For example, a webhook may deny all deletions, or a cleanup may outlast WaitTimeout.
 func isTolerable(err error) bool {
 	if isTimeout(err) {
 		// If go test's -timeout has cut the wait short, the test cannot go on.
@@ -63,15 +63,15 @@ func ignoreTolerable(err error) error {
 	return err
 }
 
-// A stepError says during which step of CheckSpecs an error has happened.
+// A stepError records the step of CheckSpecs in which an error occurred.
 type stepError struct {
 	step   string // the name of a variant, or a phrase such as "deleting the object"
 	advice string // may be empty
 	err    error
 }
 
-// variantError returns the error for a step with v, with the advice on how to skip v. It leaves v
-// out if any other variant would have ended in the same way.
+// variantError wraps err from a step with v, adding advice on how to skip v. It does not blame v if
+// any other variant would have ended the same way.
 func variantError(target Target, v variants.Variant, err error) error {
 	if errors.Is(err, errNeverIdle) {
 		return err
@@ -90,7 +90,7 @@ func (e *stepError) Error() string {
 		advice = "\n" + e.advice
 	}
 
-	// The text of a logged panic has a long stack trace, so begin with a summary and the advice.
+	// A logged panic includes a long stack trace, so lead with a summary and the advice.
 	if panicked, ok := errors.AsType[*operatorlog.Panic](e.err); ok && panicked.Value != "" {
 		return fmt.Sprintf("%s: %s: %s%s\n\n%v", e.step, panicked.Place, panicked.Value, advice, e.err)
 	}

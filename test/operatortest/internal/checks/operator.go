@@ -16,8 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// Operator is what the checks need from a running operator. *rehearsal.Rehearsal implements it,
-// and its methods have the details.
+// Operator is what the checks need from a running operator. See the methods of
+// *rehearsal.Rehearsal, which implements it, for details.
 type Operator interface {
 	Process
 	Monitor
@@ -32,8 +32,8 @@ type Process interface {
 	RestartOperator(ctx context.Context) error
 	// WithOperator calls request at a time when the operator's webhooks are available.
 	WithOperator(request func() error) error
-	// WaitInTest polls check until that returns nil, or the operator has failed. After limit, it
-	// returns a *rehearsal.TimeoutError.
+	// WaitInTest polls until check returns nil or the operator fails. After limit, it returns a
+	// *rehearsal.TimeoutError.
 	WaitInTest(ctx context.Context, limit time.Duration, check func() error) error
 }
 
@@ -41,22 +41,22 @@ type Process interface {
 type Monitor interface {
 	// Activity reads the metrics of the current process.
 	Activity(ctx context.Context) (metrics.Activity, error)
-	// LatestPanic returns the latest panic, or nil. Each panic has its own pointer. A panic that the
-	// log lacks is known once Activity has read the counters.
+	// LatestPanic returns the latest panic, or nil. Each panic is a distinct pointer. An unlogged
+	// panic shows up only after Activity has read the counters.
 	LatestPanic() *operatorlog.Panic
 	// FailuresOf returns the errors that the current process has logged for an object.
 	FailuresOf(kind string, name types.NamespacedName) operatorlog.Failures
 	// Loops returns the reconcile loops that the current process has logged, oldest first.
 	Loops() []operatorlog.Loop
-	// MalformedWrites returns the writes whose object the API server could not use, each with the
-	// time of its last attempt.
+	// MalformedWrites returns the writes that the API server rejected as malformed, each with the time
+	// of its last attempt.
 	MalformedWrites() map[written.Rejection]time.Time
 }
 
-// Manifests stands for the operator's CRDs and roles.
+// Manifests gives access to the operator's CRDs and roles.
 type Manifests interface {
 	// Versions returns the versions in the CRD of kind, or nil if there is no such CRD.
 	Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion
-	// ExcuseNames says that the roles need not list a name that contains marker.
+	// ExcuseNames exempts the roles from having to list names that contain marker.
 	ExcuseNames(marker string)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// UnstableAdvice says why an operator may change a field again and again.
+// UnstableAdvice gives the usual reasons why an operator keeps changing a field.
 const UnstableAdvice = "Look for the time, a random value or the order of a map. Store a generated value only once, as keep.Once does."
 
 // Restart returns an error if two restarts of the operator both change the same field. It adds its
@@ -40,8 +40,8 @@ func Restart(ctx context.Context, target Target, report *Report) error {
 		return nil
 	}
 
-	// One change proves nothing: the new process may have finished what the old one had put off
-	// with RequeueAfter. So see whether a second restart changes the same field.
+	// A single change proves nothing, because the new process may have finished work that the old one
+	// postponed with RequeueAfter. Check whether a second restart changes the same field.
 	afterSecond, err := c.restartOperator(ctx)
 	if err != nil {
 		return err
@@ -60,21 +60,21 @@ func Restart(ctx context.Context, target Target, report *Report) error {
 		written.Describe(unstable), UnstableAdvice, target.callWith("CheckRestart", exceptionsFor(unstable)...))
 }
 
-// restartCheck holds what the steps of Restart share.
+// restartCheck holds the state shared by the steps of Restart.
 type restartCheck struct {
 	observer
 	report *Report
 	sample status // the object's status before the first restart
 }
 
-// restartOperator starts a new process, and waits until that has done its work.
+// restartOperator starts a new process and waits for it to finish its work.
 func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
 	if err := c.Running.StopOperator(); err != nil {
 		return snapshot{}, err
 	}
 
-	// Most timestamps have whole seconds. Within the same second, the new process would write the
-	// same value as the old one.
+	// Wait for the next second. Most timestamps are in whole seconds, so the new process could
+	// otherwise write the same value as the old one.
 	nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
 	time.Sleep(time.Until(nextSecond))
 	if err := c.Running.RestartOperator(ctx); err != nil {
@@ -99,8 +99,8 @@ func (c restartCheck) changesBetween(ctx context.Context, before, after written.
 			continue
 		}
 
-		// Some operators create an object at startup to test a permission, and delete it again.
-		// That leaves no change behind.
+		// Ignore objects that are gone, because some operators create one at startup to test a permission
+		// and then delete it.
 		stored, err := c.getChild(ctx, field.Key)
 		if err != nil {
 			return nil, err
@@ -124,8 +124,8 @@ func checkExceptions(exceptions []string, writes written.State) error {
 	return nil
 }
 
-// changedAgain returns the fields in second that are also in first. It ignores the objects' names
-// and list indexes, so that it finds a Job that each process creates under a new name.
+// changedAgain returns the fields in second that are also in first. It ignores object names and
+// list indexes, so that it catches a Job that each process creates under a new name.
 func changedAgain(first, second []written.Field) []written.Field {
 	changedFirst := exceptionsFor(first)
 

@@ -10,8 +10,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
-// restore leaves an object like the sample for the rest of the test. Usually the object is gone by
-// now. If the check has stopped early, it may have the sample's spec, or that of the variant last.
+// restore leaves a copy of the sample in place for the rest of the test. The object is usually gone
+// by now, but if the check stopped early, it may still exist with either the sample's spec or
+// last's.
 func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
 	now, err := c.observe(ctx)
 	if err != nil {
@@ -28,9 +29,9 @@ func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
 	return nil
 }
 
-// replaceWithSample removes the object, which has the spec of current. It then creates the sample
-// again, and waits until that is as ready as it was at the beginning. If it does not get that far,
-// replaceWithSample warns, and later calls do not wait for it.
+// replaceWithSample removes the object, which has the spec of current, recreates the sample, and
+// waits until it is as ready as it was at the start. If that does not happen, replaceWithSample
+// warns, and later calls skip the wait.
 func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Variant) error {
 	if err := c.remove(ctx, current); err != nil {
 		return err
@@ -52,7 +53,7 @@ func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Vari
 		return err
 	}
 
-	// The variants can still show a panic or an invalid child, so go on.
+	// Continue anyway, because the variants can still reveal a panic or an invalid child.
 	c.staysUnready = true
 	c.report.warnf("is not as before CheckSpecs: %v. If the test sets a child's status by hand, "+
 		"set it again for each new child, from a goroutine.", err)

@@ -14,14 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// status has the usual fields by which an operator reports its progress. A kind may have any of
+// status holds the fields that operators commonly use to report progress. A kind may have any of
 // them, or none.
 type status struct {
 	conditions []metav1.Condition
 	phase      string
 
-	// generation is that of the object. observedGeneration is the highest that the status or one of
-	// its conditions names, or zero if the operator reports none.
+	// generation is the object's generation. observedGeneration is the highest one reported by the
+	// status or any of its conditions, or zero if the operator reports none.
 	generation, observedGeneration int64
 }
 
@@ -36,8 +36,8 @@ func statusOf(obj *unstructured.Unstructured) status {
 		Conditions         []metav1.Condition
 		Phase              string
 	}
-	// Marshal cannot fail for a value that was decoded from JSON. Unmarshal fails for a field of
-	// another type, such as a numeric phase, but still fills in the other fields.
+	// Marshal cannot fail for a value that was decoded from JSON. Unmarshal fails on a field with an
+	// unexpected type, such as a numeric phase, but still fills in the others.
 	data, _ := json.Marshal(obj.Object["status"])
 	_ = json.Unmarshal(data, &fields)
 
@@ -80,9 +80,9 @@ func (s status) isKnownUnready() bool {
 	return s.isOutdated() || (s.has("Ready") && !s.isTrue("Ready"))
 }
 
-// isReady reports whether the condition Ready is true. For a kind without that condition, the
-// sample shows what readiness looks like: the object must have the sample's phase, and each
-// condition that is true in the sample.
+// isReady reports whether the Ready condition is true. For a kind without that condition, the
+// sample defines readiness: the object must be in the sample's phase, and every condition that is
+// true in the sample must be true.
 func (s status) isReady(sample status) bool {
 	if s.isOutdated() {
 		return false
@@ -99,8 +99,8 @@ func (s status) isReady(sample status) bool {
 	return s.phase == sample.phase
 }
 
-// isFinal reports whether the operator says that it has finished with the latest spec, because the
-// object is either ready or stalled.
+// isFinal reports whether the status shows that the operator has finished with the latest spec,
+// meaning that the object is either ready or stalled.
 func (s status) isFinal(sample status) bool {
 	return s.isCurrent() && (s.isReady(sample) || s.isTrue("Stalled"))
 }

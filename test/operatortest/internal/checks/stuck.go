@@ -11,7 +11,7 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
-// wholeTimeout is a number of polls that no wait reaches, so that only WaitTimeout limits it.
+// wholeTimeout is a poll limit so high that only WaitTimeout ends the wait.
 const wholeTimeout = math.MaxInt
 
 // A deletion describes the object at the moment when the check deleted it.
@@ -20,14 +20,14 @@ type deletion struct {
 	wasReady bool
 }
 
-// shouldFinish reports whether a correct operator is expected to finish the deletion. It need not
-// if an invented value has kept the object from becoming ready. For example, the cleanup may need
-// the credentials from a Secret with an invented name.
+// shouldFinish reports whether a correct operator is expected to finish the deletion. It is not
+// expected to if an invented value kept the object from becoming ready, because the cleanup may,
+// for example, need credentials from a Secret with an invented name.
 func (d deletion) shouldFinish() bool {
 	return d.wasReady || d.variant.OnlyOmits
 }
 
-// A stuckDeletion is one that the operator has not finished.
+// A stuckDeletion is a deletion that the operator did not finish.
 type stuckDeletion struct {
 	deletion
 	finalizers []string
@@ -35,7 +35,7 @@ type stuckDeletion struct {
 	removalErr error  // why the check could not remove them, or nil
 }
 
-// remedy says what the check has done about d.
+// remedy describes what the check did about d.
 func (d stuckDeletion) remedy() string {
 	if d.removalErr != nil {
 		return "tried to remove the finalizers"
@@ -43,8 +43,9 @@ func (d stuckDeletion) remedy() string {
 	return "removed the finalizers"
 }
 
-// cleanupLimit returns how many polls to wait for d, given the deletions that were stuck before. A
-// slow cleanup needs the whole timeout, but one that is stuck would use that up for each variant.
+// cleanupLimit returns how many polls to wait for d, given the earlier stuck deletions. A slow
+// cleanup needs the whole timeout, but a stuck one must not be allowed to use it up for every
+// variant.
 func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 	if isAlwaysStuck(stuck) {
 		return mediumWait // enough to see a panic in the cleanup
@@ -53,8 +54,8 @@ func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 		return longWait
 	}
 
-	// Ready objects and others each get the whole timeout once. Only a ready one causes a warning,
-	// and that must not rest on a wait that an unready one has shortened.
+	// Ready and unready objects each get the whole timeout once. Only a ready object causes a warning,
+	// which must not be based on a wait that was shortened because of an unready one.
 	for _, earlier := range stuck {
 		if earlier.shouldFinish() && earlier.wasReady == d.wasReady {
 			return longWait
@@ -63,13 +64,13 @@ func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 	return wholeTimeout
 }
 
-// isAlwaysStuck reports whether even the deletion of a ready sample has not finished.
+// isAlwaysStuck reports whether even the deletion of a ready sample got stuck.
 func isAlwaysStuck(stuck []stuckDeletion) bool {
 	return slices.ContainsFunc(stuck, func(d stuckDeletion) bool { return d.variant.Name == ownSpecName && d.wasReady })
 }
 
-// reportStuckDeletions adds a note for each stuck deletion, and one warning for all those of ready
-// objects. They usually have the same cause.
+// reportStuckDeletions adds a note for each stuck deletion. Those of ready objects share a single
+// warning, because they usually have the same cause.
 func (c *specCheck) reportStuckDeletions() {
 	var ofReady []stuckDeletion
 	for _, d := range c.stuck {

@@ -13,7 +13,7 @@ import (
 // RejectedPrefix begins each note about a variant that the API server has rejected.
 const RejectedPrefix = "Rejected"
 
-// A summary says what CheckSpecs has tried, and what it has skipped.
+// A summary records what CheckSpecs tried and what it skipped.
 type summary struct {
 	trials      []*trial
 	beyondLimit []variants.Variant

@@ -13,25 +13,24 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// ExcuseNames says that the test makes up names that contain marker, and puts them into specs.
-// Missing then leaves out each permission that the operator lacks only because of such a name.
+// ExcuseNames declares that the test puts made-up names containing marker into specs. Missing then
+// omits permissions that the operator lacks only because of those names.
 //
 // For example, a role may allow patching only the ConfigMap "standard". If a spec names the
-// ConfigMap "invented", the API server forbids that request, but the role is still right.
+// ConfigMap "invented", the API server forbids the request, but the role is still correct.
 func (c *Checker) ExcuseNames(marker string) {
 	c.invented.Store(&marker)
 }
 
-// isExcusedByName reports whether the operator lacks p only because of a name that the test has
-// made up.
+// isExcusedByName reports whether the operator lacks p only because of a made-up name.
 func (c *Checker) isExcusedByName(p missing.Permission) bool {
 	marker := c.invented.Load()
 	if marker == nil {
 		return false // ExcuseNames has not been called
 	}
 
-	// No role can foresee a made-up namespace. The other parts come from a spec if the operator
-	// creates roles with the rules that its users ask for.
+	// No role can anticipate a made-up namespace. The other parts can be made up too, if the operator
+	// creates roles from rules that users write in a spec.
 	for _, part := range []string{p.Namespace, p.Verb, p.Group, p.Resource, p.URL} {
 		if strings.Contains(part, *marker) {
 			return true
@@ -43,8 +42,8 @@ func (c *Checker) isExcusedByName(p missing.Permission) bool {
 	return strings.Contains(p.Name, *marker) && c.allowsForListedNames(p)
 }
 
-// allowsForListedNames reports whether a role in the manifests allows the request p for the objects
-// that a rule lists in its resourceNames.
+// allowsForListedNames reports whether a role in the manifests would allow p for the objects in a
+// rule's resourceNames.
 func (c *Checker) allowsForListedNames(p missing.Permission) bool {
 	for _, rule := range c.rulesIn(p.Namespace) {
 		if len(rule.ResourceNames) == 0 {
@@ -82,7 +81,7 @@ func (c *Checker) rulesIn(namespace string) []rbacv1.PolicyRule {
 	return rules
 }
 
-// ruleCovers reports whether a list in an RBAC rule has item, or the wildcard.
+// ruleCovers reports whether a list in an RBAC rule contains item or the wildcard.
 func ruleCovers(list []string, item string) bool {
 	return slices.Contains(list, item) || slices.Contains(list, "*")
 }
