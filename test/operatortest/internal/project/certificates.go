@@ -15,7 +15,7 @@ import (
 const (
 	// CertManagerGroup is the API group of Certificates and Issuers.
 	CertManagerGroup = "cert-manager.io"
-	// InjectCAFrom is the annotation that names the Certificate whose CA a webhook gets.
+	// InjectCAFrom is the annotation that names the Certificate whose CA is injected into a webhook.
 	InjectCAFrom = CertManagerGroup + "/inject-ca-from"
 	// injectCAFromSecret names the Secret of that Certificate instead.
 	injectCAFromSecret = InjectCAFrom + "-secret"
@@ -31,7 +31,7 @@ func FindCertificate(objects []*unstructured.Unstructured, name string) *unstruc
 	return nil
 }
 
-// certificateSpec has the fields that matter here of cert-manager's Certificate.
+// certificateSpec holds the relevant fields of a cert-manager Certificate.
 type certificateSpec struct {
 	SecretName string   `json:"secretName"`
 	DNSNames   []string `json:"dnsNames"`
@@ -78,8 +78,8 @@ func SourceOfCA(objects []*unstructured.Unstructured, target *unstructured.Unstr
 	return ""
 }
 
-// ServedNames returns the DNS names for which the operator has a certificate, given the Certificate
-// from which its webhooks get their CA.
+// ServedNames returns the DNS names in the operator's certificate, given the Certificate that
+// supplies its webhooks' CA.
 func (p *Project) ServedNames(source *unstructured.Unstructured) []string {
 	spec := specOfCertificate(source)
 	if spec.IsCA {
@@ -114,8 +114,9 @@ func usesCertManager(objects []*unstructured.Unstructured) bool {
 	return false
 }
 
-// mountsWebhookCertificate reports whether a workload mounts the Secret of a Certificate that is not
-// for metrics. If kubebuilder's replacements are commented out, nothing else ties it to the webhooks.
+// mountsWebhookCertificate reports whether a workload mounts the Secret of a non-metrics
+// Certificate. That is the only link to the webhooks if kubebuilder's replacements are commented
+// out.
 func mountsWebhookCertificate(objects []*unstructured.Unstructured) bool {
 	isForMetrics := func(name string) bool { return strings.Contains(name, "metrics") }
 	secrets := slices.DeleteFunc(certificateSecrets(objects), isForMetrics)
@@ -130,8 +131,8 @@ func mountsWebhookCertificate(objects []*unstructured.Unstructured) bool {
 	return false
 }
 
-// checkCertificates returns an error for each webhook configuration or CRD that would get no CA,
-// although the project relies on cert-manager.
+// checkCertificates returns an error for each webhook configuration or CRD that would be left
+// without a CA even though the project relies on cert-manager.
 func checkCertificates(objects []*unstructured.Unstructured) []error {
 	if !usesCertManager(objects) {
 		return nil

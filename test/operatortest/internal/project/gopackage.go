@@ -59,7 +59,7 @@ func listPackages(ctx context.Context, dir string, args ...string) ([]*goPackage
 
 // ownPackages returns the packages of the project in dir.
 func ownPackages(ctx context.Context, dir string) ([]*goPackage, error) {
-	// The first pattern skips ./cmd if that is a link, or another module of the workspace.
+	// List ./cmd explicitly, because ./... skips it if it is a symlink or another workspace module.
 	return listPackages(ctx, dir, "./...", "./cmd")
 }
 
@@ -77,13 +77,13 @@ func isSameDir(a, b string) bool {
 func (p *goPackage) dependsOn(importPath string) bool { return slices.Contains(p.Deps, importPath) }
 
 // isFramework reports whether the package belongs to Go, Kubernetes, controller-runtime, Wherry or
-// a library for flags. Their texts mention flags that they do not define for a program.
+// a flag library. Their source mentions flags without defining them for the program.
 func (p *goPackage) isFramework() bool {
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(p.ImportPath+"/", prefix+"/") }
 	return p.Standard || slices.ContainsFunc([]string{"k8s.io", controllerRuntime, wherry, "github.com/spf13"}, hasPrefix)
 }
 
-// sourceOf returns the text of the packages' Go files. It leaves out those that it cannot read.
+// sourceOf returns the concatenated source of the packages, skipping unreadable files.
 func sourceOf(packages []*goPackage) string {
 	var all strings.Builder
 	for _, p := range packages {
@@ -107,10 +107,10 @@ func (p *goPackage) findFile(matches func(*ast.File) bool) string {
 	return ""
 }
 
-// declaresMain reports whether file has func main.
+// declaresMain reports whether file declares func main.
 func declaresMain(file *ast.File) bool { return slices.Contains(declaredNames(file), "main") }
 
-// managerConstructors has the functions that create a manager, by import path.
+// managerConstructors maps import paths to their function that creates a manager.
 var managerConstructors = map[string]struct{ packageName, function string }{
 	controllerRuntime:                  {"controllerruntime", "NewManager"},
 	controllerRuntime + "/pkg/manager": {"manager", "New"},
@@ -136,7 +136,7 @@ func countManagers(file *ast.File) (count int) {
 	return count
 }
 
-// countReferences returns how often file has the expression packageName.name.
+// countReferences counts the occurrences of packageName.name in file.
 func countReferences(file *ast.File, packageName, name string) (count int) {
 	for node := range ast.Preorder(file) {
 		selector, isSelector := node.(*ast.SelectorExpr)

@@ -14,8 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/shell"
 )
 
-// namespaceInRecipe returns the namespace that make render passes to its only helm template. It
-// returns "" if the recipe does not spell out such a namespace.
+// namespaceInRecipe returns the namespace that make render passes to its only helm template
+// command, or "" if the recipe does not spell one out.
 //
 // Asking Helm instead would make the result depend on the current context of the user's kubeconfig.
 func namespaceInRecipe(ctx context.Context, dir string) string {
@@ -42,7 +42,8 @@ func namespaceInRecipe(ctx context.Context, dir string) string {
 	return namespace
 }
 
-// isHelm reports whether word names Helm's binary, which may have a version, as in bin/helm-v4.2.0.
+// isHelm reports whether word names the Helm binary, possibly with a version, as in
+// bin/helm-v4.2.0.
 func isHelm(word string) bool {
 	return strings.TrimRight(path.Base(word), "-_@v.0123456789") == "helm"
 }

@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// removeIdentity removes the metadata that only an API server sets, and fields that hold UIDs. None
-// of those values can be right in a new cluster.
+// removeIdentity removes server-set metadata and fields that hold UIDs, since none of these values
+// can be correct in a new cluster.
 func removeIdentity(object *unstructured.Unstructured) {
 	remove := func(path ...string) { unstructured.RemoveNestedField(object.Object, path...) }
 	for _, field := range []string{
@@ -22,10 +22,10 @@ func removeIdentity(object *unstructured.Unstructured) {
 
 	switch object.GroupVersionKind().GroupKind().String() {
 	case "Secret":
-		// A token Secret is deleted if this UID is not that of its ServiceAccount.
+		// A token Secret is deleted if this UID does not match its ServiceAccount's.
 		remove("metadata", "annotations", corev1.ServiceAccountUIDKey)
 	case "PersistentVolume":
-		// A bound volume is released if this UID is not that of its claim.
+		// A bound volume is released if this UID does not match its claim's.
 		if As[corev1.PersistentVolume](object).Status.Phase == corev1.VolumeBound {
 			remove("spec", "claimRef", "uid")
 			remove("spec", "claimRef", "resourceVersion")

@@ -22,7 +22,8 @@ func findMain(packages []*goPackage, dir string, command []string) (*goPackage, 
 			"set Dir in operatortest.Options to the directory with the operator's go.mod")
 	}
 
-	// A project's other programs, such as a CLI, often link the manager through the API types.
+	// Linking the manager proves little, because other programs, such as a CLI, often do so through
+	// the API types. Look for the packages that create one.
 	var creators []string
 	for _, p := range packages {
 		if p.findFile(createsManager) != "" {
@@ -38,7 +39,7 @@ func findMain(packages []*goPackage, dir string, command []string) (*goPackage, 
 	isInCmd := func(p *goPackage) bool { return p.isIn(filepath.Join(dir, "cmd")) }
 	isInRoot := func(p *goPackage) bool { return p.isIn(dir) }
 
-	// Each sign narrows the choice, unless no candidate has it.
+	// Apply each criterion in turn, skipping any that no candidate meets.
 	for _, sign := range []func(*goPackage) bool{reachesCreator, isNamedByCommand, isInCmd, isInRoot} {
 		if matching := filter(candidates, sign); len(matching) > 0 {
 			candidates = matching
@@ -73,8 +74,8 @@ func linksManager(p *goPackage) bool {
 	return p.dependsOn(controllerRuntime+"/pkg/manager") || p.dependsOn(wherry+"/manager")
 }
 
-// checkUsesWherry returns an error if one of the packages links a manager that the rehearsal cannot
-// adapt. Such an operator would listen on all addresses, and its panics would go unnoticed.
+// checkUsesWherry returns an error if any of the packages links a manager that the rehearsal cannot
+// adapt, because that operator would listen on all addresses and its panics would go unnoticed.
 func checkUsesWherry(packages []*goPackage) error {
 	for _, p := range filter(packages, linksManager) {
 		switch {
@@ -88,7 +89,7 @@ func checkUsesWherry(packages []*goPackage) error {
 	return nil
 }
 
-// mainFile returns the path of the file with func main, relative to dir and with slashes.
+// mainFile returns the slash-separated path, relative to dir, of the file with func main.
 func mainFile(main *goPackage, dir string) string {
 	name := main.findFile(declaresMain)
 	if name == "" {

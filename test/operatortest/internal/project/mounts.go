@@ -12,16 +12,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// CertificateMounts returns the directories in which the operator's container finds a certificate
+// CertificateMounts returns the directories in which the operator's container expects a certificate
 // that the test provides.
 func (p *Project) CertificateMounts() []string {
 	return slices.Sorted(maps.Keys(p.certificateVolumes()))
 }
 
-// certificateWords matches the name or the path of a volume that seems to be for a certificate.
+// certificateWords matches a volume name or path that suggests a certificate.
 var certificateWords = regexp.MustCompile(`cert|tls|webhook`)
 
-// certificateVolumes returns the volumes with such a certificate by their mount paths.
+// certificateVolumes returns the volumes behind CertificateMounts, keyed by mount path.
 func (p *Project) certificateVolumes() map[string]corev1.Volume {
 	found := map[string]corev1.Volume{}
 	for _, mount := range p.Pod.Container.VolumeMounts {
@@ -39,13 +39,14 @@ func (p *Project) holdsCertificate(volume corev1.Volume, mountPath string) bool 
 		return true
 	}
 
-	// Without cert-manager, only the names tell. The operator may fill an emptyDir itself.
+	// Without cert-manager, names are the only clue. Accept an emptyDir, which the operator may fill.
 	canHoldKey := volume.Secret != nil || volume.EmptyDir != nil
 	return p.HasOwnCA && canHoldKey && certificateWords.MatchString(volume.Name+" "+mountPath)
 }
 
-// OperatorFillsSecret reports whether the operator seems to issue its own certificate. The manifests
-// then ship an empty Secret for it, so that the pod can start, and no Job that could fill that.
+// OperatorFillsSecret reports whether the operator seems to issue its own certificate. The evidence
+// is that the manifests ship an empty Secret for it, so that the pod can start, but no Job that
+// could fill the Secret.
 func (p *Project) OperatorFillsSecret() bool {
 	var mounted []string
 	for _, volume := range p.certificateVolumes() {

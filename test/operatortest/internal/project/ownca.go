@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// openShiftInjectCA is the annotation with which a webhook asks OpenShift for a CA.
+	// openShiftInjectCA is the annotation that asks OpenShift to inject a CA into a webhook.
 	openShiftInjectCA = "service.beta.openshift.io/inject-cabundle"
-	// allowDirectInjection is the annotation without which cert-manager takes no CA from a Secret.
+	// allowDirectInjection is the annotation that cert-manager requires to take a CA from a Secret.
 	allowDirectInjection = CertManagerGroup + "/allow-direct-injection"
 )
 
-// WithoutSourceOfCA describes the webhook configurations and CRDs that need a CA, although the
-// manifests show no source of one. The operator's own permissions do not count as a source, because
-// a test can see whether it injects a CA.
+// WithoutSourceOfCA describes the webhook configurations and CRDs that need a CA for which the
+// manifests show no source. The operator's own permissions do not count as a source, because a test
+// can observe whether it really injects a CA.
 func (p *Project) WithoutSourceOfCA() []string {
 	if !p.HasOwnCA {
 		return nil
@@ -66,7 +66,7 @@ func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
 			continue
 		}
 
-		// Jobs for cleanups and upgrades often share the operator's account, so that proves nothing.
+		// Skip the operator's account. Cleanup and upgrade Jobs often share it, so it proves nothing.
 		namespace, account := p.NamespaceOf(object), cmp.Or(pod.ServiceAccountName, "default")
 		if namespace == p.Pod.Namespace && account == p.Pod.Account {
 			continue
@@ -81,7 +81,7 @@ func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
 	return false
 }
 
-// podSpecOf returns the spec of the pods of a Job, CronJob or Deployment, or else the zero value.
+// podSpecOf returns the pod spec of a Job, CronJob or Deployment, and otherwise the zero value.
 func podSpecOf(object *unstructured.Unstructured) corev1.PodSpec {
 	switch object.GetKind() {
 	case "CronJob":

@@ -11,7 +11,7 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/apicheck"
 )
 
-// PathWarnings returns a line for each path in the project's CRDs that names no field.
+// PathWarnings returns a line for each path in the project's CRDs that refers to no field.
 func (p *Project) PathWarnings() string {
 	var lines strings.Builder
 	for _, object := range p.Objects {

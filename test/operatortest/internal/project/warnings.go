@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Warnings returns each reason why a test of this project may pass, although what it ships fails.
+// Warnings returns the reasons why a test may pass even though what the project ships is broken.
 func (p *Project) Warnings() []string {
 	var warnings []string
 	if p.sourceWarning != "" {
@@ -22,7 +22,7 @@ func (p *Project) Warnings() []string {
 	return warnings
 }
 
-// HasGuessedNamespace reports whether objects without a namespace go to another one than default.
+// HasGuessedNamespace reports whether objects without a namespace are installed outside default.
 func (p *Project) HasGuessedNamespace() bool {
 	return p.ReleaseNamespace != "" && p.ReleaseNamespace != metav1.NamespaceDefault
 }

@@ -46,8 +46,9 @@ func ServiceHooks(object *unstructured.Unstructured) (configs []admissionv1.Webh
 
 func hasServiceHooks(object *unstructured.Unstructured) bool { return len(ServiceHooks(object)) > 0 }
 
-// CalledHooks is like ServiceHooks, but leaves out the conversion webhook of a CRD with one version
-// in a migrated project. The API server never calls that, so it needs no Service and no certificate.
+// CalledHooks is like ServiceHooks, but in a migrated project it omits the conversion webhook of a
+// single-version CRD. The API server never calls that webhook, so it needs no Service or
+// certificate.
 func (p *Project) CalledHooks(object *unstructured.Unstructured) []admissionv1.WebhookClientConfig {
 	if p.allowsUncalledHooks && neverConverts(object) {
 		return nil
@@ -61,7 +62,8 @@ func neverConverts(object *unstructured.Unstructured) bool {
 	return object.GetKind() == CRDKind && len(versions) == 1
 }
 
-// HostOf returns the name that the API server expects in the certificate of one of the ServiceHooks.
+// HostOf returns the host name that the API server expects in the certificate of a ServiceHooks
+// entry.
 func HostOf(hook admissionv1.WebhookClientConfig) string {
 	return hook.Service.Name + "." + hook.Service.Namespace + ".svc"
 }
@@ -93,8 +95,9 @@ func (p *Project) findServices() error {
 	return nil
 }
 
-// checkDaemonSetFlags returns an error if the operator is a DaemonSet with webhooks, but without
-// their flags. The scaffolded patches that add those target a Deployment, so they may have missed it.
+// checkDaemonSetFlags returns an error if the operator is a DaemonSet that has webhooks but lacks
+// the webhook flags. The scaffolded patches that add the flags target a Deployment, so they may
+// have missed it.
 func (p *Project) checkDaemonSetFlags() error {
 	isDaemonSet := p.Pod.Node != ""
 	hasWebhooks := slices.ContainsFunc(p.Objects, hasServiceHooks)
@@ -105,8 +108,8 @@ func (p *Project) checkDaemonSetFlags() error {
 	return nil
 }
 
-// WebhookWarnings returns a line for each of the project's webhooks that is never called, because
-// its rules seem to have a typo. served is what the API server's discovery lists.
+// WebhookWarnings returns a line for each of the project's webhooks that is never called because of
+// an apparent typo in its rules. served lists the resources from API discovery.
 func (p *Project) WebhookWarnings(served []spelling.Resource) string {
 	served = slices.Concat(served, p.customResources())
 
@@ -120,8 +123,8 @@ func (p *Project) WebhookWarnings(served []spelling.Resource) string {
 // HasAdmissionWebhooks reports whether the project ships an admission webhook.
 func (p *Project) HasAdmissionWebhooks() bool { return len(p.ownWebhooks()) > 0 }
 
-// ownWebhooks returns the admission webhooks that are not prerequisites. Mutating ones have all the
-// fields of validating ones, so one type serves for both.
+// ownWebhooks returns the admission webhooks that are not prerequisites. Mutating webhooks have all
+// the fields of validating ones, so one type serves for both.
 func (p *Project) ownWebhooks() (all []admissionv1.ValidatingWebhook) {
 	for _, object := range p.Objects {
 		if object.GroupVersionKind().Group == admissionv1.GroupName && p.PrerequisiteFile(object) == "" {

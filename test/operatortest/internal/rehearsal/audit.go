@@ -24,7 +24,7 @@ func (r *Rehearsal) flushAuditLog() {
 	ctx, cancel := deadline.WithGrace(context.Background(), timeout)
 	defer cancel()
 
-	// The queue keeps its order, so this request's event comes last.
+	// Send a marker request. The queue preserves order, so its event arrives after all earlier ones.
 	r.auditFlushed.Store(false)
 	err := client.IgnoreNotFound(r.admin.Get(ctx, client.ObjectKey{Name: audit.Marker}, &corev1.Namespace{}))
 	for err == nil && !r.auditFlushed.Load() {
@@ -36,8 +36,8 @@ func (r *Rehearsal) flushAuditLog() {
 	}
 }
 
-// noteEvent passes an audit event on to its readers. Only the operator and flushAuditLog cause
-// events, so r.admin is set.
+// noteEvent forwards an audit event to its consumers. r.admin is always set by then, because only
+// the operator and flushAuditLog cause events.
 func (r *Rehearsal) noteEvent(event audit.Event) {
 	if event.ObjectRef.Name == audit.Marker {
 		r.auditFlushed.Store(true)

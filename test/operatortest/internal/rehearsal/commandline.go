@@ -13,8 +13,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/testbuild"
 )
 
-// localCommandLine returns all arguments of the operator's process, and the variables that it gets
-// on top of those of this process.
+// localCommandLine returns the arguments of the operator's process, and the variables to add to its
+// inherited environment.
 func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err error) {
 	if r.project.Layout.IsMigrated() {
 		return r.migratedCommandLine(kubeconfig)
@@ -55,8 +55,8 @@ func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, 
 	return args, env, errors.Join(portErr, homeErr)
 }
 
-// hideOtherClusters returns variables that hide the user's home directory. The new home directory
-// has the kubeconfig in its usual place. This protects the clients that an operator creates beside
+// hideOtherClusters returns variables that replace the user's home directory with one that holds
+// the test's kubeconfig in the usual place. This protects clients that an operator creates outside
 // its manager, which package testbuild cannot reach.
 func (r *Rehearsal) hideOtherClusters(kubeconfig string) ([]string, error) {
 	home := filepath.Join(r.tempDir, "home")

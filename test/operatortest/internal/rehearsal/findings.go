@@ -62,12 +62,12 @@ func (r *Rehearsal) FailuresOf(kind string, name types.NamespacedName) operatorl
 	return r.output.Load().FailuresOf(kind, name)
 }
 
-// LikelyCauses describes what may have made a test fail: the latest error of a reconciler, and the
+// LikelyCauses describes what may have made a test fail: the latest reconciler error and the
 // cluster's latest Warning events. It returns "" if there are none. Call it before Stop.
 func (r *Rehearsal) LikelyCauses() string {
 	text := events.Warnings(r.Config, time.Time{}, r.project.IsOperatorPod)
 	if last := r.log.LatestError(); last != nil {
-		// The age helps to tell a lasting error from one that a retry has overcome.
+		// The age helps distinguish a persistent error from one that a retry has fixed.
 		text = fmt.Sprintf("The latest reconcile error, %v ago: %s\n%s", time.Since(last.At).Round(time.Second), last.Text, text)
 	}
 	return strings.TrimSpace(text)

@@ -10,8 +10,8 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// warnOfMissingCAs warns of each webhook that has worked only because the rehearsal gave it a CA. It
-// is for the end of a run, because the operator may inject its own CA at any time.
+// warnOfMissingCAs warns about each webhook that worked only because the rehearsal gave it a CA.
+// Call it at the end of a run, because the operator may inject its own CA at any time.
 func (r *Rehearsal) warnOfMissingCAs() {
 	suspects := r.project.WithoutSourceOfCA()
 	if len(suspects) == 0 || r.healthy.Err() != nil {

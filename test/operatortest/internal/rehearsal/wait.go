@@ -14,7 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// TimeoutError is the error of a wait that has used up its time.
+// TimeoutError is returned by a wait that times out.
 type TimeoutError struct {
 	limit   time.Duration
 	lastErr error // from the wait's check
@@ -24,9 +24,9 @@ func (e *TimeoutError) Error() string { return fmt.Sprintf("after %v: %v", e.lim
 
 func (e *TimeoutError) Unwrap() error { return e.lastErr }
 
-// Wait polls check until it returns nil. It returns an error if the rehearsal has failed, ctx is
-// done, or the wait times out. That is a *TimeoutError with the last error from check, joined with
-// the first panic of a reconciler, if any.
+// Wait polls check until it returns nil. It returns an error if the rehearsal fails, ctx is done,
+// or the wait times out. A timeout yields a *TimeoutError with the last error from check, joined
+// with the first reconciler panic, if any.
 func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error) error {
 	never := func() bool { return false }
 
@@ -40,8 +40,8 @@ func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error)
 	return r.poll(ctx, timeout, never, func() error { return check(checkCtx) })
 }
 
-// WaitInTest is like Wait, with a limit that the test has chosen. Zero means that of Wait. The time
-// in which the supervisor rebuilds and restarts the operator does not count.
+// WaitInTest is like Wait, but with a limit chosen by the test, where zero means Wait's limit. Time
+// that the supervisor spends rebuilding and restarting the operator does not count.
 func (r *Rehearsal) WaitInTest(ctx context.Context, limit time.Duration, check func() error) error {
 	return r.poll(ctx, cmp.Or(limit, timeout), r.isRestarting, check)
 }
@@ -49,7 +49,7 @@ func (r *Rehearsal) WaitInTest(ctx context.Context, limit time.Duration, check f
 func (r *Rehearsal) poll(ctx context.Context, limit time.Duration, paused func() bool, check func() error) error {
 	limit = deadline.Limit(limit)
 
-	// No pause postpones go test's -timeout.
+	// go test's -timeout keeps running during pauses, so it needs an ordinary deadline.
 	testCtx, cancel := context.WithTimeout(context.Background(), deadline.Limit(deadline.Never))
 	defer cancel()
 	timeLeft, stop := withPausableTimeout(testCtx, limit, paused)
@@ -74,10 +74,10 @@ func (r *Rehearsal) poll(ctx context.Context, limit time.Duration, paused func()
 	}
 }
 
-// withPausableTimeout returns a context that is canceled after limit. The time does not count while
-// paused returns true, or while a debugger has stopped this process. The caller must call stop.
+// withPausableTimeout returns a context that is canceled after limit. The clock stops while paused
+// returns true or a debugger has stopped this process. The caller must call stop.
 func withPausableTimeout(parent context.Context, limit time.Duration, paused func() bool) (ctx context.Context, stop func()) {
-	// A tick that takes longer than this shows that the process was not running.
+	// A longer tick means that the process was suspended.
 	const longestTick = time.Second
 
 	ctx, cancel := context.WithCancelCause(parent)

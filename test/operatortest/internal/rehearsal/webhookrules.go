@@ -16,8 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/spelling"
 )
 
-// WebhookWarnings returns a line for each of the project's webhooks that is never called, because
-// its rules seem to have a typo.
+// WebhookWarnings returns a line for each of the project's webhooks that is never called because of
+// an apparent typo in its rules.
 func (r *Rehearsal) WebhookWarnings(ctx context.Context) string {
 	if !r.project.HasAdmissionWebhooks() {
 		return ""
@@ -30,8 +30,8 @@ func (r *Rehearsal) WebhookWarnings(ctx context.Context) string {
 	return r.project.WebhookWarnings(served)
 }
 
-// discoverResources returns what the API server serves. It avoids client-go's discovery package,
-// with which each project would have to compile every API group.
+// discoverResources returns the resources that the API server serves. It avoids client-go's
+// discovery package, which would force every project to compile all API groups.
 func discoverResources(ctx context.Context, config *rest.Config) ([]spelling.Resource, error) {
 	config = rest.CopyConfig(config)
 	config.Timeout = timeout
