@@ -17,9 +17,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 )
 
-// finalizerCalls records the calls of Finalizer and FinalizerUsing during one call of Status, to
-// detect and explain mistakes in the reconciler. It also records the result of SaveStatus, and
-// tells External what the status had before the work.
+// finalizerCalls records the Finalizer and FinalizerUsing calls made during one Status call, so
+// that mistakes in the reconciler can be detected and explained. It also records the result of
+// SaveStatus, and tells External whether the status was empty before the work ran.
 type finalizerCalls struct {
 	id objectID // the object passed to Status
 
@@ -33,7 +33,7 @@ type finalizerCalls struct {
 	uses  []usedKey // the used object of each call of FinalizerUsing
 }
 
-// newFinalizerCalls returns the record for a call of Status that has found conditions in obj.
+// newFinalizerCalls returns the record for a new Status call, given obj's initial conditions.
 func newFinalizerCalls(obj client.Object, conditions []metav1.Condition) *finalizerCalls {
 	status := fieldOf(reflect.Indirect(reflect.ValueOf(obj)), "Status")
 	return &finalizerCalls{id: idOf(obj), hadNoConditions: len(conditions) == 0, hadNoStatus: status.IsZero()}
@@ -80,9 +80,9 @@ func (f *finalizerCalls) addUse(use usedKey) error {
 	return nil
 }
 
-// explainDeletion appends the remaining finalizers to the status message of an object that is being
-// deleted. An empty message means that the reconcile has succeeded. In that case the result also
-// points out a finalizer that the reconciler may have skipped by returning early.
+// explainDeletion appends the remaining finalizers to the status message of a terminating object.
+// If message is empty, meaning that the reconcile succeeded, the result also points out a finalizer
+// that the reconciler may have skipped by returning early.
 func (f *finalizerCalls) explainDeletion(message string, remaining []string) string {
 	text := "the deletion waits for these finalizers: " + strings.Join(remaining, ", ")
 	if message != "" {

@@ -12,20 +12,20 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/children"
 )
 
-// A Change describes what a method of [Children] has done to one child. See Children.OnChange.
+// A Change describes what a [Children] method did to one child. See Children.OnChange.
 type Change struct {
 	// Owner is the object that was passed to the method.
 	Owner client.Object
 
-	// Child has the child's kind, and a copy of its metadata. For a deletion, that is the metadata
-	// from before the write.
+	// Child holds the child's kind and a copy of its metadata. For a deletion, the metadata is from
+	// before the write.
 	Child *metav1.PartialObjectMetadata
 
-	// Action says what has happened to the child.
+	// Action is what happened to the child.
 	Action Action
 }
 
-// An Action says how a child was changed.
+// An Action describes how a child was changed.
 type Action string
 
 // The actions of a [Change].
@@ -35,8 +35,8 @@ const (
 	Deleted Action = "deleted"
 )
 
-// reportChanges passes the changes of a finished call to OnChange. Waiting until then ensures that
-// a slow or panicking function cannot come between the deletion and the creation of a replacement.
+// reportChanges passes a call's changes to OnChange. It runs only after the call has finished, so
+// that a slow or panicking callback cannot come between deleting a child and recreating it.
 func (ch Children) reportChanges(ctx context.Context, owner client.Object, set *children.Set) {
 	for _, change := range set.Changes() {
 		ch.OnChange(ctx, Change{Owner: owner, Child: change.Child, Action: Action(change.Action)})

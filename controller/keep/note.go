@@ -56,7 +56,8 @@ func (rc resourceCondition) save(ctx context.Context, c client.Client, condition
 	condition.LastTransitionTime = metav1.Now()
 	rc.set(&condition)
 
-	// A parent waits for an object without conditions, but not for one that only lacks Ready.
+	// Add Ready=False along with a new object's first condition. A parent waits for a child that has
+	// no conditions at all, but not for one that merely lacks Ready.
 	addsReady := rc.isNewWithoutReady(ctx, condition)
 	if addsReady {
 		notReady := metav1.Condition{Type: outcome.TypeReady, Status: metav1.ConditionFalse, Reason: "Reconciling"}
@@ -81,19 +82,19 @@ func (rc resourceCondition) save(ctx context.Context, c client.Client, condition
 	return err
 }
 
-// isNewWithoutReady reports whether the object is being set up, and has no condition Ready yet.
-// saved is the condition that is about to be written.
+// isNewWithoutReady reports whether the object is still being set up and has no Ready condition
+// yet. saved is the condition that is about to be written.
 //
-// It is false for an object of an earlier release of the operator, which may be healthy without
-// Ready. It is also false outside Status, where nothing would ever set Ready to True.
+// It is false for an object from an earlier release of the operator, which may be healthy without a
+// Ready condition. It is also false outside Status, where nothing would ever set Ready to True.
 func (rc resourceCondition) isNewWithoutReady(ctx context.Context, saved metav1.Condition) bool {
 	calls := callsFor(ctx, rc.obj)
 	if !calls.hadNoConditions || meta.FindStatusCondition(*rc.conditions(), outcome.TypeReady) != nil {
 		return false
 	}
 
-	// Other values in the status are either the CRD's defaults or those of an earlier release. Only
-	// a resource that has yet to be created shows that the object is new.
+	// A non-empty status may hold either the CRD's defaults or values from an earlier release. In that
+	// case, the only evidence of a new object is that its resource has yet to be created.
 	isCreation := saved.Status == metav1.ConditionUnknown
 	return calls.hadNoStatus || isCreation
 }

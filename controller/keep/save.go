@@ -18,34 +18,34 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// SaveStatus writes the status of obj at once, and fills obj with the server's answer. If it
-// returns nil, obj was up to date, and its status is stored.
+// SaveStatus writes obj's status immediately and fills in obj from the server's response. A nil
+// error means that obj was up to date and its status is now stored.
 //
-// Use it for an action that must not be repeated, such as taking a snapshot. Put a note into the
-// status that the action is about to start, call SaveStatus, and act only if that returns nil. If a
-// later reconcile finds the note but no result, it must first check whether the action has
-// happened. To create a resource at a provider, use [External] instead.
+// Use it before an action that must not be repeated, such as taking a snapshot. Add a note to the
+// status saying that the action is about to start, call SaveStatus, and proceed only if it returns
+// nil. If a later reconcile finds the note but no result, it must first check whether the action
+// took place. To create a resource at a provider, use [External] instead.
 //
-// SaveStatus stores the whole status or nothing. If the CRD is older than the operator, the server
-// may drop a field. SaveStatus detects that with a dry run, resets obj to the stored object, and
-// returns [Stalled] with the reason Refused. To fix that, install the current CRD.
+// SaveStatus stores either the whole status or nothing. If the CRD is older than the operator, the
+// server may drop a field. SaveStatus detects this with a dry run, resets obj to the stored object,
+// and returns [Stalled] with the reason Refused. The fix is to install the current CRD.
 //
-// So do not call SaveStatus after an action, to store its result. If it stores nothing, the result
-// is lost, and each retry runs the action again. Set the result in obj, and leave the write to
-// [Status], which stores the fields that the CRD has.
+// For this reason, don't use SaveStatus to store the result of an action: if it stores nothing, the
+// result is lost and every retry repeats the action. Instead, set the result in obj and leave the
+// write to [Status], which stores whichever fields the CRD has.
 //
 // SaveStatus fails with a conflict if the object has changed since it was read, and with NotFound
 // if it is gone. After any other error the note is still in obj, and Status would write it. If the
 // note would wrongly mark the action as done, remove it before you return the error.
 //
-// SaveStatus sets no conditions. So it also works outside Status, for any kind with the status
-// subresource, typed or unstructured. In an object that Status accepts, it repairs the conditions
-// that the CRD rejects, as Status does. A repair changes an invalid reason or a long message. A
-// later reconcile would not find a note in those, and would repeat the action. So keep the note in
-// a field of its own, or in a valid condition.
+// SaveStatus sets no conditions, so it also works outside Status, for any typed or unstructured
+// object whose kind has the status subresource. For objects that Status accepts, it repairs
+// conditions that the CRD rejects, just as Status does. Because a repair rewrites an invalid reason
+// or an overlong message, a later reconcile would miss a note kept there and repeat the action.
+// Keep the note in a dedicated field or in a valid condition.
 //
-// If the note is the object's first condition, set Ready=False with it. Otherwise a parent can take
-// the object for ready.
+// If the note is the object's first condition, set Ready=False along with it, or a parent may
+// conclude that the object is ready.
 func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
 	err := saveWholeStatus(ctx, c, obj)
 	if !apiutil.IsNil(obj) {
@@ -60,9 +60,9 @@ func saveWholeStatus(ctx context.Context, c client.Client, obj client.Object) er
 		return err
 	}
 
-	// Store nothing if the server would drop any field. That field may be the caller's note, so
-	// SaveStatus has to fail, and the action does not run. But if it is another field, a partial
-	// write would store the note, and the next reconcile would assume that the action has run.
+	// Store nothing if the server would drop any field. Since the dropped field may be the caller's
+	// note, SaveStatus has to fail, and the action won't run. But if it is a different field, a
+	// partial write would store the note, and the next reconcile would assume that the action had run.
 	path, err := change.wouldDrop(ctx, c)
 	if err != nil {
 		return fmt.Errorf("save the status: %w", err)
@@ -114,9 +114,9 @@ func (s statusChange) wouldDrop(ctx context.Context, c client.Client) (path stri
 		return "", err
 	}
 
-	// A dry run leaves the resourceVersion unchanged. But if a wrapper of the client has dropped
-	// the dry-run option, the status is stored now. The real write must not conflict with that one,
-	// or the caller would skip an action whose note is stored.
+	// A dry run leaves the resourceVersion unchanged, but if a client wrapper dropped the dry-run
+	// option, the status has just been stored. Take the new version so that the real write doesn't
+	// conflict, which would make the caller skip an action whose note is already stored.
 	s.obj.SetResourceVersion(response.GetResourceVersion())
 
 	responseStatus, err := statusTreeOf(response)
@@ -148,8 +148,8 @@ func droppedField(path string, sent, stored any) string {
 		return "" // protobuf turns an empty list into null
 	}
 
-	// An object with fields is judged by those below, because they may all be nulls, which the
-	// server is meant to remove.
+	// For an object with fields, check the individual fields below instead, because they may all be
+	// nulls that the server is supposed to remove.
 	fields, _ := sent.(jsontree.Object)
 	if isDropped(sent, stored) && len(fields) == 0 {
 		return path

@@ -16,15 +16,15 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// A blame says whether the values in a status have made its write fail. If they have, each retry
-// fails too, but a write with other values can succeed.
+// A blame indicates whether a status write failed because of the status's content. If so, every
+// retry will fail too, but a write with different values can succeed.
 type blame int
 
 const (
-	// notTheStatus means that the write has succeeded, or that any other would have failed too.
+	// notTheStatus means that the write succeeded, or that any other write would have failed too.
 	notTheStatus blame = iota
 
-	// possiblyTheStatus means that the error does not tell. For example, a webhook that is
+	// possiblyTheStatus means that the error is inconclusive. For example, a webhook that is
 	// restarting fails just like one that crashes on this status.
 	possiblyTheStatus
 
@@ -40,8 +40,8 @@ func blameOf(ctx context.Context, err error) blame {
 		return notTheStatus
 	}
 
-	// A denial comes first, because a webhook can choose any of the status codes that are tested
-	// below. It is never certain: a webhook may deny everything while its own backend is down.
+	// Check for a denial first, because a webhook can return any of the status codes tested below. A
+	// denial is never conclusive, since a webhook may deny everything while its backend is down.
 	switch {
 	case rejection.IsDenial(err):
 		return possiblyTheStatus
@@ -54,8 +54,8 @@ func blameOf(ctx context.Context, err error) blame {
 	}
 }
 
-// isOutage reports whether err shows that no write would have been stored at that moment. One short
-// outage can fail both the write and its repetition.
+// isOutage reports whether err shows that no write could have succeeded at that moment. A single
+// short outage can fail both a write and its retry.
 func isOutage(err error) bool {
 	if _, unanswered := errors.AsType[*url.Error](err); unanswered || errors.Is(err, context.DeadlineExceeded) {
 		return true
@@ -73,7 +73,7 @@ func isOutage(err error) bool {
 		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	case http.StatusInternalServerError:
-		// The API server passes etcd's errors on with this code, also the one for a large object.
+		// The API server uses this code for etcd's errors, including the one for an oversized object.
 		return etcdOutage.MatchString(status.Message)
 	default:
 		return false

@@ -17,8 +17,8 @@ import (
 // errPanicked is the message of Ready after a panic.
 var errPanicked = errors.New("the reconciler has panicked: the operator's log has the stack")
 
-// reportPanic sets Ready to False after the function that was passed to Status has panicked. A
-// failure can only be logged, because the panic goes on.
+// reportPanic sets Ready to False after the function passed to Status has panicked. Because the
+// panic is still propagating, a failure here can only be logged.
 func reportPanic(reconcileCtx context.Context, c client.Client, obj client.Object) {
 	if isStopping(reconcileCtx) {
 		return
@@ -48,16 +48,16 @@ func storePanic(ctx context.Context, c client.Client, obj client.Object) error {
 	fail := func(context.Context) (reconcile.Result, error) { return reconcile.Result{}, errPanicked }
 	_, err = withStatus(ctx, c, stored, fail)
 
-	// After a successful write, the error comes back as it is. errors.Is would not do, because it
-	// also matches the joined error after a failed write.
+	// After a successful write, withStatus returns errPanicked itself. Don't use errors.Is, which
+	// would also match the joined error from a failed write.
 	if err == errPanicked {
 		return nil
 	}
 	return err
 }
 
-// replaceNilPointer returns err, unless it is a nil pointer whose method Error panics. In that case
-// it returns an error that names the type.
+// replaceNilPointer returns err unchanged, unless it is a nil pointer whose Error method panics, in
+// which case it returns an error that names the type.
 func replaceNilPointer(err error) error {
 	isNilPointer := err != nil && apiutil.IsNil(err)
 	if isNilPointer && fmt.Sprint(err) == "<nil>" { // fmt prints that if Error panics

@@ -22,8 +22,9 @@ type conditionField struct {
 	stored    []jsontree.Object // the stored conditions of the same type, usually one
 }
 
-// rejectedFields returns the fields of conditions in newStatus that writeErr rejects. They need not
-// have their stored values: after a repair, the work may set the old, invalid value again.
+// rejectedFields returns the condition fields in newStatus that writeErr rejects. Their values may
+// differ from the stored ones, because the work may set the old, invalid value again after a
+// repair.
 func rejectedFields(obj client.Object, writeErr error, oldStatus, newStatus jsontree.Object) []conditionField {
 	causes := rejection.FieldErrors(writeErr)
 	if len(causes) == 0 {
@@ -85,8 +86,8 @@ func (f conditionField) hasStoredValue() bool {
 	})
 }
 
-// transitionTime returns the stored time if the status of the condition is unchanged, and otherwise
-// the current time. A new time in each write would start one reconcile after the other.
+// transitionTime returns the stored time if the condition's status is unchanged, or else the
+// current time. Using a new time for every write would trigger an endless series of reconciles.
 func (f conditionField) transitionTime() string {
 	for _, stored := range f.stored {
 		storedTime := jsontree.StringAt(stored, "lastTransitionTime")
@@ -97,13 +98,13 @@ func (f conditionField) transitionTime() string {
 	return time.Now().UTC().Format(time.RFC3339)
 }
 
-// repairRejected gives the fields values that the schema of metav1.Condition allows, and reports
-// whether it has changed any. It never changes the type or the status of a condition, because that
-// would change what the condition says. Nor does it give a new condition a time: no upgrade has
-// caused that mistake, and the error explains it.
+// repairRejected sets fields to values that the metav1.Condition schema allows, and reports whether
+// it changed any. It never touches a condition's type or status, which would change its meaning.
+// Nor does it add a time to a new condition, because that mistake is not caused by an upgrade and
+// the error already explains it.
 //
-// A changed reason or message gets the same value as in normalizeChanged. Otherwise SaveStatus and
-// Status would take turns.
+// A changed reason or message must get the same value as in normalizeChanged, or SaveStatus and
+// Status would keep overwriting each other.
 func repairRejected(fields []conditionField) (changed bool) {
 	for _, f := range fields {
 		reason := jsontree.StringAt(f.condition, "reason")

@@ -27,8 +27,8 @@ const (
 	maxKindName  = 37 // keeps the part after the slash within 63 characters
 )
 
-// usedBy returns the finalizer that user puts on an object which the clean-up for ownFinalizer
-// needs. kind is the user's kind.
+// usedBy returns the finalizer that user puts on an object needed by the cleanup for ownFinalizer.
+// kind is the user's kind.
 func usedBy(kind schema.GroupKind, user client.ObjectKey, ownFinalizer string) string {
 	purpose := sha256.Sum256([]byte(ownFinalizer))
 	return fmt.Sprintf("%s%x", usedByPrefix(kind, user), purpose[:4])
