@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// warnOfLostFields prints a warning for each finding. The advice has a line of its own, which is
-// the same for all versions of the kind, so that warnOfTypos prints it only once.
+// warnOfLostFields prints a warning for each finding. The advice goes on a separate line that is
+// identical for all versions of the kind, so that warnOfTypos prints it only once.
 func (r *report) warnOfLostFields(kind string, findings []string, advice string) {
 	if len(findings) == 0 {
 		return
@@ -25,7 +25,7 @@ func (r *report) warnOfLostFields(kind string, findings []string, advice string)
 	}
 }
 
-// A storedOnlyLoss has the lost fields that only the storage version of a kind has, as found with a
+// A storedOnlyLoss lists lost fields that exist only in a kind's storage version, as found with a
 // sample of another version.
 type storedOnlyLoss struct {
 	kind     schema.GroupKind
@@ -33,7 +33,7 @@ type storedOnlyLoss struct {
 	advice   string
 }
 
-// postponeWarning keeps loss for warnOfStoredOnlyLosses, which runs at the end of the test.
+// postponeWarning saves loss for warnOfStoredOnlyLosses, which runs at the end of the test.
 func (r *report) postponeWarning(loss storedOnlyLoss) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,9 +47,9 @@ func (r *report) noteSampleOfStorageVersion(kind schema.GroupKind) {
 	r.convertedFromStorage = append(r.convertedFromStorage, kind)
 }
 
-// warnOfStoredOnlyLosses prints the postponed warnings. It skips a kind that was also checked with
-// a sample of its storage version, because that sample has the values that the conversion needs,
-// and so gives the better verdict on the same fields.
+// warnOfStoredOnlyLosses prints the postponed warnings. It skips kinds that were also checked with
+// a sample of their storage version, because that sample holds the values that the conversion needs
+// and so gives a better verdict on the same fields.
 func (r *report) warnOfStoredOnlyLosses() {
 	r.mu.Lock()
 	losses, convertedFromStorage := r.storedOnlyLosses, r.convertedFromStorage

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package celrule guesses from its text whether a CEL validation rule forbids false or 0.
-// Evaluating the rule would add CEL to the dependencies of every project.
+// Package celrule guesses from the text of a CEL validation rule whether it forbids false or 0. It
+// does not evaluate rules, because that would make every project depend on CEL.
 package celrule
 
 import (
@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	// guards match the ways to keep a condition from reading an absent field. Each captures the
+	// guards match the idioms that stop a condition from reading an absent field. Each captures the
 	// field and the condition.
 	guards = []*regexp.Regexp{
 		regexp.MustCompile(`^!has\(([\w.]+)\) ?\|\|(.*)$`),
@@ -34,9 +34,9 @@ var (
 // MayForbidZero reports whether a rule on a Boolean or a number may forbid false or 0.
 func MayForbidZero(rule string) bool { return len(restrictions(rule)) > 0 }
 
-// MayForbidZeroIn is like MayForbidZero, for the rule of an enclosing object. isField gets paths
-// such as "self.a.b", without list indexes and map keys. Only a condition about that field alone
-// counts, because one that relates several fields usually allows false or 0 in some objects.
+// MayForbidZeroIn is like MayForbidZero, but for a rule on an enclosing object. isField receives
+// paths such as "self.a.b", without list indexes or map keys. Only conditions on that field alone
+// count, because a condition that relates several fields usually allows false or 0 in some objects.
 func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
 		path, ok := onlyField(condition)
@@ -66,13 +66,13 @@ func Equates(rule string, isField, isOther func(path string) bool) bool {
 	return false
 }
 
-// reads reports whether condition has a path for which isField returns true.
+// reads reports whether condition contains a path for which isField returns true.
 func reads(condition string, isField func(path string) bool) bool {
 	paths := selection.FindAllString(condition, -1)
 	return slices.ContainsFunc(paths, isField)
 }
 
-// onlyField returns the path of a field if condition reads only that field and what encloses it.
+// onlyField returns a field's path if condition reads nothing but that field and its ancestors.
 func onlyField(condition string) (string, bool) {
 	paths := selection.FindAllString(condition, -1)
 	if len(paths) == 0 {
@@ -84,8 +84,8 @@ func onlyField(condition string) (string, bool) {
 	return innermost, !slices.ContainsFunc(paths, isOther)
 }
 
-// restrictions returns the conditions of a rule that a new object must all meet, except for those
-// that plainly allow 0.
+// restrictions returns the conditions that a rule imposes on a new object, except for those that
+// clearly allow 0.
 func restrictions(rule string) []string {
 	if strings.Contains(rule, "oldSelf") {
 		return nil // such a rule only restricts updates

@@ -17,30 +17,30 @@ import (
 )
 
 const (
-	// maxBusyTime is how long CheckSpecs goes on while other objects keep the operator busy. Each
-	// variant then takes several seconds, so 200 would exceed go test's default timeout.
+	// maxBusyTime is how long CheckSpecs continues while other objects keep the operator busy. Each
+	// variant then takes several seconds, so 200 of them would exceed go test's default timeout.
 	maxBusyTime = 3 * time.Minute
 
-	// timeToFinish is what such a check leaves of go test's timeout, for restoring the sample and
+	// timeToFinish is how much of go test's timeout a busy check reserves for restoring the sample and
 	// for the rest of the test.
 	timeToFinish = 2 * time.Minute
 )
 
-// countOtherObjects returns how many objects of its kind exist beside the sample.
+// countOtherObjects returns the number of other objects of the sample's kind.
 func (c *specCheck) countOtherObjects(ctx context.Context) int {
 	var all unstructured.UnstructuredList
 	all.SetGroupVersionKind(c.Object.GroupVersion().WithKind(c.Object.Kind + "List"))
 
-	// One object that cannot be converted fails the list, but need not fail the check.
+	// A single object that cannot be converted fails the list, but should not fail the check.
 	if err := c.Running.WithOperator(func() error { return c.Client.List(ctx, &all) }); err != nil {
 		c.report.notef("CheckSpecs assumes that the object is the only one of its kind: %v", err)
 	}
 	return max(len(all.Items)-1, 0)
 }
 
-// checkCanGoOn decides whether to continue with an operator that was never idle, neither with the
-// sample's spec nor with a variant. It returns nil if the operator seems to be polling other
-// objects, and there is time left. Otherwise it returns errNeverIdle with the likely cause.
+// checkCanGoOn decides whether to continue with an operator that was never idle with either the
+// sample's spec or a variant. It returns nil if the operator seems to be polling other objects and
+// there is time left. Otherwise it returns errNeverIdle with the likely cause.
 func (c *specCheck) checkCanGoOn(withVariant reaction) error {
 	hasTime := time.Since(c.beganAt) < maxBusyTime && goTestLeavesAtLeast(timeToFinish)
 	if hasTime && withVariant.reconciledAmongOthers {
@@ -55,16 +55,15 @@ func goTestLeavesAtLeast(wait time.Duration) bool {
 	return deadline.Limit(deadline.Never) >= wait
 }
 
-// warnIfRestless warns if the operator did not come to rest, although that has not stopped the
-// check.
+// warnIfRestless warns if the operator never settled, even though that did not stop the check.
 func (c *specCheck) warnIfRestless(trials []*trial) {
-	// The metrics do not name objects, so a loop of the sample can look like the polling of others.
+	// The metrics do not name objects, so a loop on the sample can look like polling of the others.
 	if slices.ContainsFunc(trials, (*trial).wasNeverIdle) {
 		c.report.warnf("was checked while the operator was never idle, so CheckSpecs may have missed a mistake. %s", c.whyBusy())
 		return
 	}
 
-	// Two writers that take turns can each be idle half of the time.
+	// Check the log too, because two writers that take turns can each be idle half of the time.
 	if loop, found := c.loggedLoop(); found && c.isOfSample(loop) && !c.sample.becameQuiet {
 		c.report.warnf("is reconciled again and again. %s", describeLoop(loop))
 	}
@@ -82,15 +81,16 @@ func (c *specCheck) whyBusy() string {
 		reasons = append(reasons, describeLoop(loop))
 	}
 
-	// Another object's loop may have ended, and the log does not say why a reconciler requeues.
+	// Add the general advice unless the loop explains everything. Another object's loop may have
+	// ended, and the log does not say why a reconciler requeues.
 	if !found || !c.isOfSample(loop) || strings.Contains(loop.Remedy, "RequeueAfter") {
 		reasons = append(reasons, busyAdvice)
 	}
 	return strings.Join(reasons, " ")
 }
 
-// loggedLoop returns the first loop that the operator has logged for the sample, or else for any
-// object. An operator logs each cause only once, even if it affects many objects.
+// loggedLoop returns the first loop that the operator logged for the sample. It falls back to any
+// object's loop, because an operator logs each cause only once, even if it affects many objects.
 func (c *specCheck) loggedLoop() (loop operatorlog.Loop, found bool) {
 	loops := c.Running.Loops()
 	if len(loops) == 0 {

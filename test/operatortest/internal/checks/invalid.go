@@ -12,9 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// checkChildrenAreValid returns an error if the operator could not create a child of the object
-// that was created at createdAt, because the child is invalid. earlierFailures is the number of
-// errors that had been logged for its name by then.
+// checkChildrenAreValid returns an error if the operator failed to create a child because the child
+// is invalid. createdAt is when the variant's object was created, and earlierFailures is the number
+// of errors logged for its name before then.
 func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, createdAt time.Time, earlierFailures int) error {
 	rejected, err := c.rejectedChildren(ctx, now.snapshot, createdAt)
 	if err != nil {
@@ -27,8 +27,8 @@ func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, cre
 	return c.checkChildrenHaveNames(ctx, now, earlierFailures)
 }
 
-// rejectedChildren describes each child that the API server has rejected since createdAt, and that
-// is still missing. The result is sorted, so that each run names the same child first.
+// rejectedChildren describes each child that the API server has rejected since createdAt and that
+// is still missing. The result is sorted, so that every run reports the same child first.
 func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdAt time.Time) ([]string, error) {
 	var rejected []string
 	for rejection, lastSeen := range now.writes.Rejections {
@@ -43,7 +43,7 @@ func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdA
 		}
 		child := written.Key{GroupVersionKind: kind, NamespacedName: rejection.Name}
 
-		// The name of an invalid child with generateName is unknown, so no retry can excuse it.
+		// An invalid child with generateName has no known name, so it cannot be matched to a retry.
 		hasGeneratedName := child.Name == "" && !rejection.Malformed
 		if hasGeneratedName || c.isMissing(ctx, child, lastSeen, now.writes) {
 			rejected = append(rejected, fmt.Sprintf("%s: %s", child, rejection.Causes))
@@ -55,15 +55,16 @@ func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdA
 }
 
 // isMissing reports whether a rejected child is known not to exist. If it does exist, the rejection
-// is harmless: a retry has worked, or the operator has only tried to change an immutable field.
+// was harmless: either a retry succeeded, or the operator merely tried to change an immutable
+// field.
 func (c *specCheck) isMissing(ctx context.Context, child written.Key, rejectedAt time.Time, writes written.State) bool {
 	if child.Name != "" {
 		stored, err := c.get(ctx, child)
 		return err == nil && stored == nil
 	}
 
-	// The API server could not decode the child, and so has not logged its name. Any later object of
-	// its kind may be the successful retry.
+	// The API server could not decode the child, so its name was not logged. Any later object of the
+	// same kind may be the successful retry.
 	for key, record := range writes.Objects {
 		if key.GroupKind() == child.GroupKind() && record.CreatedAt.After(rejectedAt) {
 			return false

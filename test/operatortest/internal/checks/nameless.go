@@ -15,9 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// namelessWrite matches the errors of package keep and of the client for a child without a name or
-// a namespace. It does not match a get with an empty name, which only means that an optional
-// reference is not set.
+// namelessWrite matches the errors that package keep and the client return for a child without a
+// name or a namespace. It does not match a get with an empty name, which only means that an
+// optional reference is unset.
 var namelessWrite = regexp.MustCompile(
 	`the child has no name|has no namespace: set one` +
 		`|\b(apply|create|patch) \S+ "[^"]*": (resource name may not be empty|an empty namespace may not be set)`,
@@ -26,7 +26,7 @@ var namelessWrite = regexp.MustCompile(
 // terminalPrefix is what reconcile.TerminalError puts before the text of an error.
 var terminalPrefix = reconcile.TerminalError(errors.New("")).Error()
 
-// A namelessVerdict says whether a variant has left a child without a name or a namespace.
+// A namelessVerdict tells whether a variant left a child without a name or a namespace.
 type namelessVerdict int
 
 const (
@@ -43,8 +43,8 @@ type namelessFinding struct {
 }
 
 // checkChildrenHaveNames returns an error if the variant leaves a child without a name or a
-// namespace. The request for such a child is never sent, so the audit log does not show it.
-// earlierFailures is the number of errors that had been logged before the variant was created.
+// namespace. This needs a separate check, because the request is never sent and so never reaches
+// the audit log. earlierFailures is the number of errors logged before the variant was created.
 func (c *specCheck) checkChildrenHaveNames(ctx context.Context, now reaction, earlierFailures int) error {
 	finding, err := c.findNameless(ctx, now, earlierFailures)
 	if err != nil {
@@ -75,7 +75,7 @@ func (c *specCheck) findNameless(ctx context.Context, now reaction, earlierFailu
 		return namelessFinding{verdict: staysNameless, text: stalled.Message}, nil
 	}
 
-	// Other operators only return the error. The metrics count it before it appears in the log.
+	// Other operators only return the error. Wait for the log, which lags behind the metrics.
 	if now.failed {
 		isLogged := func(snapshot) bool { return namelessWrite.MatchString(c.failures().Latest) }
 		if _, err := c.waitAtMost(ctx, shortWait, "a reconcile has failed", isLogged); err != nil {
@@ -94,8 +94,8 @@ func (c *specCheck) findNameless(ctx context.Context, now reaction, earlierFailu
 	}
 }
 
-// judgeTerminalError judges an error about a nameless child that the operator does not retry. An
-// event may still bring the name, so it gives the object longWait to become ready.
+// judgeTerminalError judges a nameless-child error that the operator does not retry. Because a
+// later event may still supply the name, it gives the object longWait to become ready.
 func (c *specCheck) judgeTerminalError(ctx context.Context, earlierFailures int) (namelessFinding, error) {
 	sample := c.sample.status()
 	isReady := func(now snapshot) bool { return now.isReady(sample) }
@@ -119,9 +119,8 @@ func (c *specCheck) judgeTerminalError(ctx context.Context, earlierFailures int)
 	}
 }
 
-// judgeRetriedError judges an error about a nameless child that the operator retries. The error
-// counts only if it lasts, because the name may come from a status that is filled in a moment
-// later.
+// judgeRetriedError judges a nameless-child error that the operator retries. The error counts only
+// if it persists, because the name may come from a status that is filled in a moment later.
 func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namelessFinding, error) {
 	lasting, err := c.lastingError(ctx, now.snapshot)
 	if err != nil {
@@ -134,7 +133,7 @@ func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namele
 		return namelessFinding{}, nil
 	}
 
-	// lastingError may have seen the success of another object, so watch this object's own errors.
+	// lastingError may have seen another object's success, so watch this object's own errors.
 	keepsFailing, err := c.failsTwiceMore(ctx)
 	if err != nil {
 		return namelessFinding{}, err
@@ -150,7 +149,7 @@ func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namele
 }
 
 // findingForLasting returns the finding for an object whose reconciles keep failing with the given
-// error. By now, that may be a different error from the one about a nameless child.
+// error, which by now may no longer be about a nameless child.
 func findingForLasting(text string) namelessFinding {
 	if !namelessWrite.MatchString(text) {
 		return namelessFinding{}
@@ -158,9 +157,9 @@ func findingForLasting(text string) namelessFinding {
 	return namelessFinding{verdict: staysNameless, text: text}
 }
 
-// failsTwiceMore reports whether a reconcile of the object fails during longWait, and again after
-// that. It reports false if WaitTimeout cuts a wait short. It is slower than lastingError, but
-// neither the success of another object nor a slow first retry can hide the error from it.
+// failsTwiceMore reports whether a reconcile of the object fails during longWait, and again
+// afterwards. It reports false if WaitTimeout cuts a wait short. It is slower than lastingError,
+// but is not fooled by another object's success or by a slow first retry.
 func (o observer) failsTwiceMore(ctx context.Context) (bool, error) {
 	const problem = "its reconciles keep failing"
 
@@ -173,7 +172,7 @@ func (o observer) failsTwiceMore(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 
-	// The backoff doubles, so the next retry can take as long as all waits before it.
+	// The backoff doubles, so the next retry can take as long as all earlier waits combined.
 	hasFailedAgain := func(snapshot) bool { return o.failures().Count > afterPause }
 	last, err := o.waitAtMost(ctx, 3*longWait, problem, hasFailedAgain)
 	if err != nil {

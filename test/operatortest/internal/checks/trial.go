@@ -18,8 +18,8 @@ type trial struct {
 	update, creation outcome
 }
 
-// An outcome says what has happened to a variant as an update, or as a new object. It is the zero
-// value if that step has not run.
+// An outcome records what happened to a variant when it was tried as an update or as a new object.
+// It is the zero value if that step did not run.
 type outcome struct {
 	rejection    error // why the API server has rejected the variant, or nil
 	stored       bool  // the API server has accepted it, and has not turned it back into the sample
@@ -42,13 +42,13 @@ func newTrials(all []variants.Variant, limit int) []*trial {
 	return trials
 }
 
-// wasReconciled reports whether the variant has reached the operator in either way.
+// wasReconciled reports whether the operator saw the variant as either an update or a new object.
 func (t *trial) wasReconciled() bool {
 	return t.update.reconciled || t.creation.reconciled
 }
 
-// wasRejected reports whether the API server has accepted the variant in neither way. If it has
-// rejected only the update, the field is merely immutable.
+// wasRejected reports whether the API server rejected the creation and did not store the update
+// either. A rejected update alone just means that the field is immutable.
 func (t *trial) wasRejected() bool {
 	return !t.update.stored && t.creation.rejection != nil
 }
@@ -58,20 +58,20 @@ func (t *trial) wasNeverIdle() bool {
 	return t.update.neverIdle || t.creation.neverIdle
 }
 
-// needsCreation reports whether a new object can show more than the update has.
+// needsCreation reports whether a new object can reveal more than the update did.
 func (t *trial) needsCreation() bool {
-	// Only a new object shows that an omission makes a child invalid. In an update, the API server
-	// may also reject a valid child, because one of its fields is immutable.
+	// Only a new object can show that an omission makes a child invalid. In an update, the API server
+	// may reject even a valid child because one of its fields is immutable.
 	if t.variant.OnlyOmits {
 		return true
 	}
 
-	// If the update has changed nothing, the operator may use the field only to create a child.
+	// If the update changed nothing, the operator may use the field only when it creates a child.
 	return !t.update.changedChild
 }
 
-// tryUpdate gives the object the spec of v, lets the operator react, and changes the spec back.
-// Without an error, it leaves an object that is like the sample.
+// tryUpdate applies the spec of v to the object, lets the operator react, and reverts the spec. On
+// success, it leaves an object equivalent to the sample.
 func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome, error) {
 	before, err := c.observe(ctx)
 	if err != nil {
@@ -103,9 +103,9 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 	return result, err
 }
 
-// changeBack gives the sample's spec back to the object, which has that of v. If the change cannot
-// be undone, as with a larger volume, it replaces the object. It reports whether the operator was
-// never idle with either spec.
+// changeBack reverts the object from the spec of v to the sample's. If the change cannot be undone,
+// as with an enlarged volume, it replaces the object. It reports whether the operator was never
+// idle with either spec.
 func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant reaction) (neverIdle bool, err error) {
 	changed, err := c.setSpec(ctx, withVariant.obj, c.ownSpec.Spec)
 	if err != nil && !errors.Is(err, errRejected) {
@@ -120,7 +120,7 @@ func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVari
 		return false, fmt.Errorf("after the change back: %w", err)
 	}
 
-	// One busy wait may be a long rollout. Two in a row, with different specs, will not end.
+	// One busy wait may be a long rollout, but two in a row with different specs mean endless work.
 	neverIdle = withVariant.neverIdle && after.neverIdle
 	if neverIdle {
 		if err := c.checkCanGoOn(withVariant); err != nil {
@@ -167,7 +167,7 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 		}
 	}
 
-	// An invented value may rightly make a child invalid, such as the pull policy "invented".
+	// An invented value, such as the pull policy "invented", may legitimately make a child invalid.
 	if v.OnlyOmits {
 		if err := c.checkChildrenAreValid(ctx, after, createdAt, earlierFailures); err != nil {
 			return result, err

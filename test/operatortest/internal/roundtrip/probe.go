@@ -18,7 +18,7 @@ type probe struct {
 	// sent is the object to convert, in its own version.
 	sent *unstructured.Unstructured
 
-	// appliesDefault selects the fields of the other version that get their defaults.
+	// appliesDefault selects the fields of the other version whose defaults are applied.
 	appliesDefault func(field) bool
 
 	// findLosses returns a line for each value of sent that is missing or changed in got.
@@ -28,8 +28,8 @@ type probe struct {
 // lostToDefaults runs a probe. It returns a line for each value that survives the trip only without
 // the other version's defaults, such as "retain is lost (v2 has a default for wipe)".
 //
-// If the conversion rejects the object, there are no lines and no error. The object has made-up
-// values, and a rejection loses no data.
+// If the conversion rejects the object, it returns neither lines nor an error, because the values
+// are made up and a rejection loses no data.
 func (t trip) lostToDefaults(ctx context.Context, p probe) ([]string, error) {
 	inOtherVersion, gotWithoutDefaults, err := t.withoutDefaults(ctx, p.sent)
 	if err != nil {
@@ -48,7 +48,7 @@ func (t trip) lostToDefaults(ctx context.Context, p probe) ([]string, error) {
 		return nil, ignoreRejection(err)
 	}
 
-	// It is unknown which of the defaults has caused a loss, so each line names all of them.
+	// We cannot tell which default caused a loss, so each line names all of them.
 	cause := fmt.Sprintf("%s has a default for %s", t.other.Name, strings.Join(defaultedPaths, ", "))
 	var lines []string
 	for _, loss := range p.findLosses(gotWithDefaults) {
@@ -57,8 +57,8 @@ func (t trip) lostToDefaults(ctx context.Context, p probe) ([]string, error) {
 	return lines, nil
 }
 
-// setDefaults gives the selected fields of object their defaults if they are absent, as the API
-// server does. It returns the sorted paths of the fields that got one.
+// setDefaults applies the defaults of the selected fields that are absent from object, as the API
+// server does. It returns the sorted paths of the fields that it set.
 func setDefaults(object *unstructured.Unstructured, version Version, selected func(field) bool) []string {
 	defaulted := map[string]bool{}
 	eachField(object.Object, version.Schema.OpenAPIV3Schema, "", func(f field) {
@@ -66,8 +66,8 @@ func setDefaults(object *unstructured.Unstructured, version Version, selected fu
 			return
 		}
 
-		// If this version forbids 0, as with a minimum of 1, it could not have stored a 0. A
-		// pointer would not help then, so the default is not to blame.
+		// Don't blame the default if this version forbids 0, as with a minimum of 1. It could not have
+		// stored a 0 anyway, so a pointer would not help.
 		if f.isBooleanOrNumber() && f.mayForbidZero() {
 			return
 		}
@@ -80,8 +80,8 @@ func setDefaults(object *unstructured.Unstructured, version Version, selected fu
 	return slices.Sorted(maps.Keys(defaulted))
 }
 
-// defaultCanHideZero reports whether the field's default may take the place of a false or a 0 that
-// Go has omitted. That value may also be inside a struct, which omitzero then omits as a whole.
+// defaultCanHideZero reports whether the field's default may replace a false or 0 that Go omitted.
+// The value may also be inside a struct that omitzero omits as a whole.
 func (f field) defaultCanHideZero() bool {
 	if f.schema.Default == nil {
 		return false
@@ -97,7 +97,7 @@ func (f field) defaultCanHideZero() bool {
 		return true
 	}
 
-	// A default such as {wipe: true} takes the place of {wipe: false}.
+	// A default such as {wipe: true} replaces {wipe: false}.
 	for _, value := range structDefault {
 		if value == true {
 			return true
