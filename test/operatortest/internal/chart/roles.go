@@ -38,7 +38,7 @@ func (in *installer) watched() string {
 }
 
 // whyNotNamespaced explains why the chart cannot restrict the operator to the namespaces in the
-// value watchNamespaces, and what the user can do about it. It returns "" if the chart can.
+// watchNamespaces value, and what the user can do about it. It returns "" if the chart can.
 func (in *installer) whyNotNamespaced() string {
 	if in.watched() != "" {
 		return "the chart's manifests already set --watch-namespaces. Leave the value empty, or generate the chart with a different CONFIG."
@@ -115,9 +115,8 @@ func (in *installer) namespacedRoles() (objects []*object) {
 	return objects
 }
 
-// rulesForRole returns those rules of a ClusterRole that belong in the Role that replaces it.
-// Unless the operator grants permissions itself, it also edits them to remove the cluster-scoped
-// reviews.
+// rulesForRole returns the rules of a ClusterRole that belong in the Role that replaces it. It also
+// removes the cluster-scoped reviews from them, unless the operator grants permissions itself.
 func (in *installer) rulesForRole(rules []any) []any {
 	keepReviews := in.grantsRights()
 
@@ -139,9 +138,9 @@ func (in *installer) rulesForRole(rules []any) []any {
 	return kept
 }
 
-// replacementRole returns the Role that replaces the ClusterRole of binding, given the Roles by the
-// names of their ClusterRoles. It finds none for a binding to a Role, or to a ClusterRole that is
-// not in the installer, such as view.
+// replacementRole returns the Role that replaces the ClusterRole of binding. roles is keyed by
+// ClusterRole name. There is no replacement if binding refers to a Role, or to a ClusterRole
+// outside the installer, such as view.
 func replacementRole(binding *object, roles map[string]*object) (role *object, found bool) {
 	if textAt(binding.Object, "roleRef", "kind") != "ClusterRole" {
 		return nil, false

@@ -98,8 +98,8 @@ func (i *Installer) releaseAddresses(object *unstructured.Unstructured, err erro
 	return true
 }
 
-// removeRejectedIPs removes the IP addresses and families of a Service if the server's message, in
-// lower case, names either. It returns the names of the removed fields.
+// removeRejectedIPs removes a Service's IP addresses and families if message, the server's error in
+// lower case, mentions either. It returns the names of the removed fields.
 func removeRejectedIPs(service *unstructured.Unstructured, message string) []string {
 	if !strings.Contains(message, "spec.clusterip") && !strings.Contains(message, "spec.ipfamil") {
 		return nil
@@ -117,8 +117,8 @@ func removeRejectedIPs(service *unstructured.Unstructured, message string) []str
 	return removed
 }
 
-// removeRejectedNodePorts removes those node ports of a Service that the server's message, in lower
-// case, names. It returns the names of the removed fields.
+// removeRejectedNodePorts removes a Service's node ports that are mentioned in message, the
+// server's error in lower case. It returns the names of the removed fields.
 func removeRejectedNodePorts(service *unstructured.Unstructured, message string) []string {
 	// "may not be used when" means that the Service's type allows no node port. That is a mistake
 	// in the file, which any cluster would reject.

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	// schemeError matches the error that follows testcontract.TypeNotInScheme. It has no import
-	// path, but is the only clue if the log level hides the message.
+	// schemeError matches the error that follows testcontract.TypeNotInScheme. It lacks the import
+	// path, but is the only clue if the log level hides that message.
 	schemeError = regexp.MustCompile(`no kind is registered for the type (\w+\.\w+)`)
 
 	// unknownField matches the API server's warning that it has dropped a field, and the
@@ -49,7 +49,7 @@ func (p *Process) noteMistake(e *entry) {
 	}
 
 	if match := schemeError.FindStringSubmatch(e.text); match != nil && p.incomplete.Err() == nil {
-		// No advice came first, so the type's package is unknown and a rebuild cannot add it.
+		// Without the preceding message, the type's package is unknown, so a rebuild cannot add it.
 		layout := p.log.options.Layout
 		p.log.options.Fail(fmt.Errorf("the type %s is not in the operator's scheme: call its package's AddToScheme in %s.\n%s",
 			match[1], layout.MainFile(), layout.SchemeFieldAdvice()))

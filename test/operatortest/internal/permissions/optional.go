@@ -21,15 +21,15 @@ import (
 )
 
 // isOptionalList reports whether attrs describe a list request that its sender can do without.
-// Package keep reads an owner in that way before it prunes data.
+// Package keep uses one to read an owner before it prunes data.
 func isOptionalList(attrs *authorizationv1.ResourceAttributes) bool {
 	isMark := func(r metav1.LabelSelectorRequirement) bool { return r.Key == reads.OptionalLabel }
 	return attrs.LabelSelector != nil && slices.ContainsFunc(attrs.LabelSelector.Requirements, isMark)
 }
 
 // optionalRequests returns the requests that package keep sends along with the write in e, but can
-// do without. The authorizer cannot tell them from the reconciler's own requests, so only the audit
-// event of that write identifies them. The event can arrive before or after such a request.
+// do without. Only that write's audit event identifies them, because to the authorizer they look
+// like the reconciler's own requests. The event can arrive before or after them.
 func optionalRequests(e audit.Event, mapper meta.RESTMapper) []missing.Permission {
 	var optional []missing.Permission
 	ref := e.ObjectRef
@@ -44,17 +44,17 @@ func optionalRequests(e audit.Event, mapper meta.RESTMapper) []missing.Permissio
 		optional = append(optional, getOwner)
 	}
 
-	// Unlike an apply, a dry run of a creation has no name in its URL, so a rule with resourceNames
-	// does not allow it.
+	// Unlike an apply, a dry-run create has no name in its URL, so a rule with resourceNames does not
+	// allow it.
 	if isOptionalDryRun(e) {
 		optional = append(optional, missing.Permission{Verb: "create", Group: ref.APIGroup, Resource: ref.Resource, Namespace: ref.Namespace})
 	}
 	return optional
 }
 
-// getBeforeStatefulSet returns the get of the owner that keep has tried before the write in e, if
-// any. keep checks that the owner still exists before it creates a StatefulSet that has the rule
-// Replace, and whose PVCs are deleted with it.
+// getBeforeStatefulSet returns the get of the owner that keep attempted before the write in e, if
+// any. keep checks that the owner still exists before it creates a StatefulSet that uses the
+// Replace rule and whose PVCs are deleted with it.
 func getBeforeStatefulSet(e audit.Event, mapper meta.RESTMapper) (get missing.Permission, found bool) {
 	ownsPVCs := e.ObjectRef.Resource == "statefulsets" && bytes.Contains(e.RequestObject, []byte(`"whenDeleted":"Delete"`))
 	if !ownsPVCs {
@@ -84,8 +84,8 @@ func getBeforeStatefulSet(e audit.Event, mapper meta.RESTMapper) (get missing.Pe
 	return get, true
 }
 
-// isOptionalDryRun reports whether e is the dry run of a creation with which keep merely explains a
-// rejected update. The rule Replace sends such a dry run too, but cannot do without it.
+// isOptionalDryRun reports whether e is a dry-run create that keep sends merely to explain a
+// rejected update. The Replace rule sends a similar dry run, but cannot do without it.
 func isOptionalDryRun(e audit.Event) bool {
 	if e.Verb != "create" || !e.IsDryRun() {
 		return false
@@ -98,12 +98,12 @@ func isOptionalDryRun(e audit.Event) bool {
 	return child.Labels[testcontract.ChildrenLabel] != "" && !hasReplaceRule(&child)
 }
 
-// hasReplaceRule reports whether keep writes child with the rule Replace, which adds an annotation.
+// hasReplaceRule reports whether keep writes child with the Replace rule, which adds an annotation.
 func hasReplaceRule(child *metav1.PartialObjectMetadata) bool {
 	return child.Annotations[testcontract.AppliedAnnotation] != ""
 }
 
-// appliedChild returns the body of the request if that is an apply of package keep, or else nil.
+// appliedChild returns the request body if the request is an apply by package keep, or else nil.
 func appliedChild(e audit.Event) *metav1.PartialObjectMetadata {
 	var body metav1.PartialObjectMetadata
 	isApply := strings.Contains(e.RequestURI, "force=true") && json.Unmarshal(e.RequestObject, &body) == nil

@@ -17,15 +17,15 @@ import (
 const (
 	defaultOverlay = "config/default"
 
-	// renderAdvice is the way out for manifests that a rehearsal cannot use as they are.
+	// renderAdvice begins the advice for manifests that a rehearsal cannot use as they are.
 	renderAdvice = "add a target render to the Makefile that prints"
 )
 
-// obstacles are the problems that prevent a rehearsal. They are collected, so that the user sees
-// all of them at once. None is nil.
+// obstacles collects the problems that prevent a rehearsal, so that the user sees them all at once.
+// It never contains nil.
 type obstacles []error
 
-// add appends those of errs that are not nil.
+// add appends the non-nil errors in errs.
 func (o *obstacles) add(errs ...error) {
 	for _, err := range errs {
 		if err != nil {
@@ -74,8 +74,8 @@ func readMigrated(ctx context.Context, dir string, rendered rendering, renderErr
 	return p, nil
 }
 
-// readMigratedManifests returns the project that the manifests describe, and the obstacles in them.
-// The project is nil if an obstacle has kept it from finding the operator.
+// readMigratedManifests returns the project that the manifests describe, and any obstacles in them.
+// The project is nil if an obstacle prevented finding the operator.
 func readMigratedManifests(ctx context.Context, dir string, rendered rendering, renderErr error) (*Project, obstacles) {
 	var found obstacles
 	prerequisites, err := readPrerequisites(dir)
@@ -156,8 +156,8 @@ func operatorContainer(objects []*unstructured.Unstructured) (string, error) {
 		all, managerContainer, renderAdvice)
 }
 
-// mainContainers returns the names of the containers in the workloads of a kind, without those that
-// are known to be sidecars.
+// mainContainers returns the names of the containers in all workloads of a kind, except for known
+// sidecars.
 func mainContainers(objects []*unstructured.Unstructured, kind string) []string {
 	var names []string
 	for _, object := range objects {
@@ -182,8 +182,9 @@ func mainContainers(objects []*unstructured.Unstructured, kind string) []string 
 	return names
 }
 
-// checkCommand returns an error if the container starts the operator through another program. The
-// rehearsal replaces the command's first word with its own build, so the rest would make no sense.
+// checkCommand returns an error if the container starts the operator through a wrapper, because the
+// rehearsal replaces the command's first word with its own build, after which the rest makes no
+// sense.
 func checkCommand(command []string) error {
 	wrappers := []string{"sh", "bash", "ash", "env", "tini", "dumb-init"}
 	if len(command) == 0 || !slices.Contains(wrappers, path.Base(command[0])) {

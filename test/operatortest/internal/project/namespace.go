@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// NamespaceOf returns the namespace in which object is installed if its kind has namespaces.
+// NamespaceOf returns the namespace in which object is installed, if its kind is namespaced.
 func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 	if p.PrerequisiteFile(object) != "" {
 		return cmp.Or(object.GetNamespace(), metav1.NamespaceDefault) // as with kubectl
@@ -22,13 +22,13 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 	return cmp.Or(object.GetNamespace(), p.ReleaseNamespace)
 }
 
-// helmOutput matches the comment that helm template puts above each object, and the usual labels of
-// a chart, which outlast a filter that drops comments.
+// helmOutput matches the comment that helm template puts above each object. It also matches a
+// chart's usual labels, which survive a filter that drops comments.
 var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
 
-// releaseNamespace returns the namespace for the objects that have none. Many charts leave that to
-// helm install, which takes it from a flag or from the user's kubeconfig. helmNamespace is that
-// flag in the recipe of make render, or "" if the recipe has none.
+// releaseNamespace returns the namespace for objects that specify none. Many charts leave the
+// choice to helm install, which takes it from a flag or from the user's kubeconfig. helmNamespace
+// is the value of that flag in the make render recipe, or "" if there is none.
 func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering, helmNamespace string) string {
 	if helmNamespace != "" && !isOutsideChart(rendered.text, container) {
 		return helmNamespace
@@ -44,8 +44,8 @@ func releaseNamespace(objects []*unstructured.Unstructured, container string, re
 }
 
 // guessNamespace returns the namespace for which the manifests seem to have been rendered, if they
-// show one. A chart reveals it only where it must write it out, such as in the subjects of a
-// binding.
+// reveal one. A chart reveals it only where it has to be spelled out, such as in a binding's
+// subjects.
 func guessNamespace(objects []*unstructured.Unstructured, container string, manifests []byte) (namespace string, ok bool) {
 	pod, found := findOperatorPod(objects, container)
 	if !found {
@@ -74,8 +74,8 @@ func guessNamespace(objects []*unstructured.Unstructured, container string, mani
 // documentSeparator matches the start of the line between two YAML documents.
 var documentSeparator = regexp.MustCompile(`(?m)^---`)
 
-// isOutsideChart reports whether text has the output of Helm, but the workload with the operator's
-// container comes from elsewhere. The chart is then a dependency, with a namespace of its own.
+// isOutsideChart reports whether text contains Helm output, but the workload with the operator's
+// container comes from elsewhere. The chart is then just a dependency, with its own namespace.
 func isOutsideChart(text []byte, container string) bool {
 	if !helmOutput.Match(text) {
 		return false
@@ -105,8 +105,9 @@ func boundNamespaces(objects []*unstructured.Unstructured, account string) []str
 	return namespaces
 }
 
-// setNamespaces gives a namespace to the objects that are looked up by it before the cluster runs.
-// For the others, package install asks the cluster whether their kind has namespaces.
+// setNamespaces sets the namespace of the objects that are looked up by namespace before the
+// cluster runs. The rest are left to package install, which can ask the cluster whether a kind is
+// namespaced.
 func setNamespaces(objects []*unstructured.Unstructured, namespace string) {
 	for _, object := range objects {
 		isLookedUp := slices.Contains([]string{"Deployment", "DaemonSet", "Service", "Certificate"}, object.GetKind())

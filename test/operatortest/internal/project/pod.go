@@ -85,7 +85,7 @@ func (p *Project) Flag(name string) (value string) {
 // IsOperatorPod reports whether object is a simulated pod of the operator itself. Its problems,
 // such as a missing Secret, do not affect the local process.
 func (p *Project) IsOperatorPod(object corev1.ObjectReference) bool {
-	// The server shortens a longer name before it adds the random suffix.
+	// The server truncates a longer name before it adds the random suffix.
 	const maxPrefix = 58
 	prefix := fmt.Sprintf("%.*s", maxPrefix, p.Pod.Workload+"-")
 	return object.Kind == "Pod" && object.Namespace == p.Pod.Namespace && strings.HasPrefix(object.Name, prefix)

@@ -13,8 +13,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// A Project holds the objects to install, and what they say about how the operator runs. Several
-// goroutines read it, so change only a [Project.Clone].
+// A Project holds the objects to install, and what they say about how the operator runs. It is read
+// concurrently, so make changes only to a [Project.Clone].
 type Project struct {
 	// Dir is the project's root directory.
 	Dir string
@@ -27,12 +27,12 @@ type Project struct {
 	// Services names the Services that select the pod, as NAMESPACE/NAME.
 	Services []string
 
-	// HasOwnCA says that a migrated project has webhooks without cert-manager. Their CA may come from
-	// a chart, a Job, OLM, or the operator itself.
+	// HasOwnCA is true if a migrated project has webhooks but does not use cert-manager. Their CA may
+	// come from a chart, a Job, OLM, or the operator itself.
 	HasOwnCA bool
-	// HasSeveralManagers says that a migrated operator creates a manager in more than one place.
+	// HasSeveralManagers is true if a migrated operator creates a manager in more than one place.
 	HasSeveralManagers bool
-	// Source says where a migrated project's manifests are from, such as "make render".
+	// Source describes where a migrated project's manifests come from, such as "make render".
 	Source string
 	// ReleaseNamespace is the namespace for the objects that a migrated project ships without one.
 	ReleaseNamespace string

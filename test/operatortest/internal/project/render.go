@@ -41,19 +41,19 @@ func makeRender(ctx context.Context, dir string) (rendering, error) {
 	return rendering{text: text, stderr: stderr, source: "make render"}, err
 }
 
-// noRenderRule matches make's error for the missing target, with the quotes of GNU make 3 and 4. It
-// does not match the error of a make that a recipe calls, which begins with "make[1]:".
+// noRenderRule matches make's error for the missing target, as quoted by GNU make 3 or 4. It does
+// not match the error from a recursive make, which begins with "make[1]:".
 var noRenderRule = regexp.MustCompile("(?m)^g?make: \\*\\*\\* No rule to make target [`']render'\\.")
 
-// lacksRenderTarget asks make instead of reading the Makefile, because the target can be in an
-// included file.
+// lacksRenderTarget reports whether the project has no render target. It asks make instead of
+// reading the Makefile, because the target can be in an included file.
 func lacksRenderTarget(ctx context.Context, dir string) bool {
 	answer, err := dryRunRender(ctx, dir)
 	return errors.Is(err, exec.ErrNotFound) || noRenderRule.Match(answer)
 }
 
-// implicitRender matches the entry for render in make's data base if it has neither prerequisites
-// nor a recipe of its own. Only then does make search for an implicit rule.
+// implicitRender matches the entry for render in make's database if the target has no prerequisites
+// or recipe of its own, which is the only case in which make searches for an implicit rule.
 var implicitRender = regexp.MustCompile(`(?m)^render:\n(#.*\n)*#\s+Implicit rule search has been done`)
 
 // isRenderImplicit reports whether make accepts render only because of a pattern rule, or because a
@@ -63,8 +63,8 @@ func isRenderImplicit(ctx context.Context, dir string) bool {
 	return err == nil && implicitRender.Match(answer)
 }
 
-// dryRunRender returns what a dry run of make render prints. It turns off the built-in rules, one of
-// which would copy a render.sh to render.
+// dryRunRender returns the output of a dry run of make render. It disables the built-in rules,
+// because one of them would copy a render.sh to render.
 func dryRunRender(ctx context.Context, dir string, flags ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "make", append(flags, "--dry-run", "--no-builtin-rules", "render")...)
 	cmd.Dir = dir
@@ -73,8 +73,8 @@ func dryRunRender(ctx context.Context, dir string, flags ...string) ([]byte, err
 	return cmd.CombinedOutput()
 }
 
-// orDefaultOverlay takes the results of makeRender. It returns them unchanged, unless the project
-// has no such target or the target has printed nothing. In those cases, it renders config/default.
+// orDefaultOverlay falls back to rendering config/default if the project has no render target or
+// the target printed nothing. Otherwise it returns the results of makeRender unchanged.
 func orDefaultOverlay(ctx context.Context, dir string, rendered rendering, renderErr error) (rendering, error) {
 	switch {
 	case errors.Is(renderErr, errNoRenderTarget):
@@ -88,8 +88,8 @@ func orDefaultOverlay(ctx context.Context, dir string, rendered rendering, rende
 	}
 }
 
-// replaceEmptyOutput renders config/default after make render has succeeded without any output. If
-// the project does have that target, the warning or the error says that it has printed nothing.
+// replaceEmptyOutput renders config/default after make render succeeded without any output. If the
+// target really exists, the warning or error mentions that it printed nothing.
 func replaceEmptyOutput(ctx context.Context, dir, stderr string) (rendering, error) {
 	// A pattern rule or a directory named render lets make succeed without such a target.
 	if stderr == "" {
@@ -126,7 +126,7 @@ func buildDefaultOverlay(ctx context.Context, dir string) ([]byte, error) {
 			defaultOverlay, renderAdvice)
 	}
 
-	// make kustomize puts the project's own version into bin.
+	// Prefer the project's pinned version, which make kustomize puts in bin.
 	pinned, err := filepath.Abs(filepath.Join(dir, "bin", "kustomize"))
 	if err != nil {
 		return nil, err

@@ -80,8 +80,8 @@ func (r *Rehearsal) superviseOperator() {
 	})
 }
 
-// restartWithMissingTypes replaces an operator whose scheme lacks types, and keeps WithOperator
-// waiting until the new one is ready. An error fails the rehearsal, unless ctx has been canceled.
+// restartWithMissingTypes replaces an operator whose scheme lacks types, blocking WithOperator
+// until the new one is ready. An error fails the rehearsal, unless ctx has been canceled.
 func (r *Rehearsal) restartWithMissingTypes(ctx context.Context) {
 	r.restarts.mu.Lock()
 	defer r.restarts.mu.Unlock()
@@ -103,8 +103,8 @@ func (r *Rehearsal) stopSupervisor() {
 		return
 	}
 
-	// Taking the lock lets a restart in progress finish first, because the new process may reveal
-	// more that is missing.
+	// Take the lock so that a restart in progress finishes first, because the new process may reveal
+	// more missing items.
 	r.restarts.mu.RLock()
 	r.restarts.cancel()
 	r.restarts.mu.RUnlock()
@@ -112,7 +112,7 @@ func (r *Rehearsal) stopSupervisor() {
 	r.restarts.running.Wait()
 }
 
-// pollOperator does the supervisor's regular work. It ignores errors, because it runs again soon.
+// pollOperator does the supervisor's periodic work. It ignores errors, because it runs again soon.
 func (r *Rehearsal) pollOperator(ctx context.Context) {
 	if r.project.HasOwnCA {
 		_ = r.installer.SyncCertificate(ctx) // the operator may replace its CA at any time
@@ -130,8 +130,9 @@ func (r *Rehearsal) WithOperator(f func() error) error {
 	return f()
 }
 
-// isRestarting reports whether the supervisor is restarting the operator, or waiting to begin. Only
-// a restart takes the write lock, so that is the case whenever the read lock is unavailable.
+// isRestarting reports whether the supervisor is restarting the operator, or waiting to do so.
+// Because only a restart takes the write lock, it is enough to test whether the read lock is
+// available.
 func (r *Rehearsal) isRestarting() bool {
 	locked := r.restarts.mu.TryRLock()
 	if locked {
@@ -174,7 +175,7 @@ func (r *Rehearsal) StopOperator() error {
 	ctx, cancel := deadline.WithGrace(context.Background(), 2*timeout)
 	defer cancel()
 
-	// The counters end with the process.
+	// Read the panic counters now, because they are lost when the process exits.
 	if r.healthy.Err() == nil {
 		if err := r.countPanics(ctx); err != nil {
 			_, _ = fmt.Fprintf(r.options.Log, "The operator's metrics could not be checked for panics: %v\n", err)
@@ -184,7 +185,7 @@ func (r *Rehearsal) StopOperator() error {
 	err := r.operator.Stop(timeout)
 	r.operator = nil
 	if r.project.Layout.IsMigrated() && process.EndedBySIGTERM(err) {
-		// After a failure, the operator may not have got as far as its signal handler.
+		// Don't warn after a failure, as the operator may not have installed its signal handler yet.
 		if r.healthy.Err() == nil {
 			r.options.warn(err.Error() + ". Pass ctrl.SetupSignalHandler() to the manager's Start, and exit with status 0 when that returns.")
 		}
