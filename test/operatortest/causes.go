@@ -35,7 +35,7 @@ func explainTimeout(err error, causes string) error {
 		err = fmt.Errorf("%w\n%s", err, causes)
 	}
 	if deadline.Near() {
-		return err // only go test's -timeout can help, which report.fatal says
+		return err // only a longer go test -timeout can help, as report.fatal explains
 	}
 
 	const advice = "To wait longer, raise WaitTimeout in operatortest.Options."

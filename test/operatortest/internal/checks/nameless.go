@@ -30,10 +30,10 @@ var terminalPrefix = reconcile.TerminalError(errors.New("")).Error()
 type namelessVerdict int
 
 const (
-	notNameless     namelessVerdict = iota // nothing shows that the variant has caused such a child
-	staysNameless                          // the operator's error about the child has not gone away
+	notNameless     namelessVerdict = iota // no evidence that the variant caused a nameless child
+	staysNameless                          // the operator's error about the child persists
 	mayStayNameless                        // the error is not retried, and the status shows no outcome
-	gotNameLater                           // the variant has had the error, but it has stopped recurring
+	gotNameLater                           // the variant caused the error, but it stopped recurring
 )
 
 // A namelessFinding is a verdict with its evidence. The zero value is notNameless.

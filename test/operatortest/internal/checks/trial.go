@@ -21,10 +21,10 @@ type trial struct {
 // An outcome records what happened to a variant when it was tried as an update or as a new object.
 // It is the zero value if that step did not run.
 type outcome struct {
-	rejection    error // why the API server has rejected the variant, or nil
-	stored       bool  // the API server has accepted it, and has not turned it back into the sample
-	reconciled   bool  // the operator has then reconciled
-	changedChild bool  // the operator has created or changed an object
+	rejection    error // why the API server rejected the variant, or nil
+	stored       bool  // the API server accepted it without defaulting it back to the sample
+	reconciled   bool  // the operator reconciled afterwards
+	changedChild bool  // the operator created or changed an object
 	neverIdle    bool  // the operator was busy all the time, both with it and with the sample's spec
 }
 
@@ -86,7 +86,7 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 		return outcome{}, err
 	}
 	if !changed {
-		return outcome{}, nil // a defaulting webhook has put the omitted value back
+		return outcome{}, nil // a defaulting webhook restored the omitted value
 	}
 
 	after, err := c.settle(ctx, before, untilReconciled, c.sample.status())

@@ -15,7 +15,7 @@ import (
 type Failures struct {
 	Count      int
 	Latest     string // the text of the latest error
-	Controller string // the name of the controller that has logged it
+	Controller string // the name of the controller that logged it
 }
 
 type reconciledObject struct {

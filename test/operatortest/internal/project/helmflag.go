@@ -19,9 +19,9 @@ import (
 //
 // Asking Helm instead would make the result depend on the current context of the user's kubeconfig.
 func namespaceInRecipe(ctx context.Context, dir string) string {
-	recipe, err := dryRunRender(ctx, dir) // make has expanded its own variables in this
+	recipe, err := dryRunRender(ctx, dir) // make variables are already expanded in the output
 	if err != nil {
-		return "" // the real run has succeeded, so the manifests are still of use
+		return "" // the real run succeeded, so the manifests are still usable
 	}
 
 	var calls [][]string

@@ -93,7 +93,7 @@ func checkUsesWherry(packages []*goPackage) error {
 func mainFile(main *goPackage, dir string) string {
 	name := main.findFile(declaresMain)
 	if name == "" {
-		name = "main.go" // the build fails, and says why
+		name = "main.go" // the build will fail and explain why
 	}
 
 	// Walk up from the package, because the two paths may differ in symbolic links.

@@ -37,7 +37,7 @@ type Project struct {
 	// ReleaseNamespace is the namespace for the objects that a migrated project ships without one.
 	ReleaseNamespace string
 
-	sourceWarning       string   // says why Source may not be what the user expects, or is empty
+	sourceWarning       string   // why Source may not be what the user expects, or ""
 	isChart             bool     // the manifests look like the output of helm template
 	allowsUncalledHooks bool     // see CalledHooks
 	certificateSecrets  []string // the names of the Secrets that cert-manager would write

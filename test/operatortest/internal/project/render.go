@@ -23,7 +23,7 @@ type rendering struct {
 	stderr string
 
 	source  string // "make render" or defaultOverlay
-	warning string // says why the output of make render was not used, or is empty
+	warning string // why the output of make render was not used, or ""
 }
 
 var errNoRenderTarget = errors.New("the project has no make target render")
