@@ -10,15 +10,15 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// backoffSlack is the most by which a delay may exceed the time that its key has been failing.
+// backoffSlack is how much longer a delay may be than the time that its key has been failing.
 const backoffSlack = time.Second
 
-// backoff is client-go's exponential backoff, limited by how long a key has been failing.
+// backoff is client-go's exponential backoff, capped by how long a key has been failing.
 //
-// client-go doubles the delay after each failure, even if an event started the reconcile early. A
-// few events during an outage of seconds could thus put off the next retry by a quarter of an hour.
-// Without such events the limit has no effect, because each delay is only 5 ms longer than the sum
-// of all earlier ones.
+// client-go doubles the delay after every failure, even if an event triggered the reconcile early,
+// so a few events during a brief outage could postpone the next retry by a quarter of an hour.
+// Without early reconciles the cap has no effect, because each delay is only 5 ms longer than the
+// sum of all earlier ones.
 type backoff[request comparable] struct {
 	workqueue.TypedRateLimiter[request]
 
@@ -33,7 +33,7 @@ func newBackoff[request comparable]() *backoff[request] {
 	}
 }
 
-// When counts a failure, and returns the delay of its retry.
+// When records a failure and returns the delay before the retry.
 func (b *backoff[request]) When(key request) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -21,8 +21,8 @@ import (
 )
 
 // coverage compares the kinds that a controller watches with those that its reconciles use. Package
-// keep asks it whether an unchanged child may be skipped, and the debug page gets hints from it
-// about kinds that are read but not watched.
+// keep consults it before skipping an unchanged child, and the debug page uses it to point out
+// kinds that are read but not watched.
 //
 // A nil *coverage reports no watches and no reads.
 type coverage[request comparable] struct {
@@ -92,8 +92,8 @@ func (c *coverage[request]) isManagerCache(cache extension.Cache) bool {
 }
 
 // Watches implements reads.Watcher. It reports whether every change to a child of this kind queues
-// its owner, and the controller reconciles that owner's kind. A metadata-only watch does not count,
-// because its event can arrive before the cache of whole objects has the change.
+// an owner of a kind that the controller reconciles. A metadata-only watch does not count, because
+// its event can arrive before the change reaches the cache of whole objects.
 func (c *coverage[request]) Watches(kind schema.GroupKind) bool {
 	all := c.watches()
 	return slices.ContainsFunc(all, func(child kindWatch) bool {

@@ -9,8 +9,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// keyQueue has the queue methods that a worker needs. It hides the differences
-// between the types of queues.
+// keyQueue gives workers a uniform set of methods for all types of queue.
 type keyQueue[request comparable] struct {
 	take    func() (priorityqueue.Taken[request], bool) // blocks; returns true after shutdown
 	done    func(priorityqueue.Taken[request])

@@ -11,8 +11,8 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// owns reports whether this controller should reconcile the taken key. Without sharding, that is
-// always so. With sharding, owns drops a key that belongs to another shard, and requeues one whose
+// owns reports whether this controller should reconcile the taken key, which is always true without
+// sharding. With sharding, it drops a key that belongs to another shard and requeues one whose
 // shard cannot be determined.
 func (c *controller[request]) owns(ctx context.Context, r *run[request], taken priorityqueue.Taken[request]) bool {
 	if c.router == nil {

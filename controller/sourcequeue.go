@@ -36,8 +36,8 @@ func forSources[request comparable](q workqueue.TypedRateLimitingInterface[reque
 	return traced
 }
 
-// isClientGoQueue reports whether the type of q is declared in client-go's package workqueue. That
-// type is unexported, so MetricsProvider serves only to get the package path.
+// isClientGoQueue reports whether q's type is declared in client-go's workqueue package. The queue
+// type is unexported, so the package path is taken from MetricsProvider instead.
 func isClientGoQueue[request comparable](q workqueue.TypedRateLimitingInterface[request]) bool {
 	t := reflect.TypeOf(q)
 	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[workqueue.MetricsProvider]().PkgPath()

@@ -15,11 +15,11 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// ByNamespace is a value for Options.FairBy: each namespace is a tenant.
+// ByNamespace is an Options.FairBy function that treats each namespace as a tenant.
 func ByNamespace(req reconcile.Request) string { return req.Namespace }
 
-// hasLeft reports whether err says that the cache does not watch the namespace of key. Such a key
-// needs no retry: if the namespace is watched again, its events queue the key.
+// hasLeft reports whether err indicates that the cache does not watch key's namespace. There is no
+// need to retry the key, because events will queue it if the namespace is watched again.
 func hasLeft[request comparable](key request, err error) bool {
 	unwatchedErr, ok := errors.AsType[extension.UnwatchedError](err)
 	if !ok {
@@ -30,8 +30,8 @@ func hasLeft[request comparable](key request, err error) bool {
 	return ok && name.Namespace == unwatchedErr.UnwatchedNamespace()
 }
 
-// isCached reports whether the controller still watches the object of key. An error for which
-// hasLeft is true then comes from another cache, whose events may never queue the key.
+// isCached reports whether the controller still watches key's object. If it does, an error that
+// satisfies hasLeft must come from another cache, whose events may never queue the key.
 func (c *controller[request]) isCached(ctx context.Context, key request) bool {
 	name, _ := embedded.Find[types.NamespacedName](key)
 	return slices.ContainsFunc(c.reconciledFeeds(ctx), func(feed extension.Feed) bool {

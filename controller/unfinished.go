@@ -15,8 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-// stateAfter returns the state in which a reconcile leaves its object, for the metric of unfinished
-// objects. known is false after a conflict or a shutdown, which say nothing about the object.
+// stateAfter returns the state in which a reconcile leaves its object, for the unfinished-objects
+// metric. known is false after a conflict or a shutdown, since neither says anything about the
+// object.
 func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 	switch {
 	case a.left: // the object's namespace is no longer watched
@@ -64,8 +65,8 @@ func (c *controller[request]) sweepUnfinished(r *run[request]) {
 	}
 }
 
-// AbsenceCheck implements extension.AbsenceChecker. The function that it returns reports whether
-// the cache is certain that a reconciled object does not exist.
+// AbsenceCheck implements extension.AbsenceChecker. The returned function reports whether the cache
+// is certain that a reconciled object does not exist.
 func (c *controller[request]) AbsenceCheck() func(types.NamespacedName) bool {
 	// Looking up a kind may need a discovery request, so limit the wait.
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -86,8 +87,8 @@ func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 	return len(feeds) > 0
 }
 
-// reconciledFeeds returns a feed (a view of the cache) for each kind whose objects the controller's
-// keys name. It returns nil if any of them is unavailable, so that no object counts as gone.
+// reconciledFeeds returns a feed (a view of the cache) for each kind that the controller's keys
+// refer to. If any feed is unavailable it returns nil, so that no object is considered gone.
 func (c *controller[request]) reconciledFeeds(ctx context.Context) (feeds []extension.Feed) {
 	for _, src := range c.currentSources() {
 		w := routing.WatchOf(src.source)

@@ -11,7 +11,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/writes"
 )
 
-// workerState is the state of a worker that StallCheck and the debug page need.
+// workerState exposes a worker's state to StallCheck and the debug page.
 type workerState[request comparable] struct {
 	current   atomic.Pointer[reconcileContext[request]] // for StallCheck; nil between reconciles
 	goroutine writes.Goroutine                          // for the debug page

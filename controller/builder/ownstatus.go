@@ -11,14 +11,14 @@ import (
 // ignoreOwnStatus is the type of IgnoreOwnStatus.
 type ignoreOwnStatus struct{}
 
-// IgnoreOwnStatus is an option for For. With it, an object is not reconciled again merely because
-// this controller has written its status with keep.Status or keep.SaveStatus. That saves a
-// reconcile for each write, and keeps the write from cutting short a backoff or a RequeueAfter.
+// IgnoreOwnStatus is a For option that prevents an object from being reconciled again merely
+// because this controller wrote its status with keep.Status or keep.SaveStatus. This saves one
+// reconcile per write, and stops the write from cutting a backoff or a RequeueAfter short.
 //
-// Every other change still starts a reconcile. That includes a status write by somebody else, and
-// one that the reconciler makes directly with the client.
+// Every other change still triggers a reconcile, including status writes by someone else and those
+// that the reconciler makes directly with the client.
 //
-// Leave the option out if the reconciler moves from phase to phase by writing the status and
+// Don't use this option if the reconciler advances from phase to phase by writing the status and
 // returning.
 var IgnoreOwnStatus = ignoreOwnStatus{}
 

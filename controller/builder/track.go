@@ -18,26 +18,27 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-// TrackReads reconciles a key again when something changes that its last reconcile has read with
-// the manager's client and the reconcile's context. That includes a Get that found nothing, and an
-// object that enters or leaves the result of a List. For and Owns, with their predicates, still
-// decide about the key's own object and its children. WithTrackedEventFilter ignores other events.
+// TrackReads reconciles a key again whenever something that its last reconcile read changes. It
+// tracks the reads made with the manager's client and the reconcile's context, including a Get that
+// found nothing and objects that enter or leave the result of a List. Events for the key's own
+// object and its children are still governed by For and Owns and their predicates. To filter other
+// events, use WithTrackedEventFilter.
 //
-// Read children in the form that Owns watches: typed, unstructured or metadata. Suppose that Owns
-// watches only the metadata of Deployments, and you read a whole Deployment from the cache. That
-// read is tracked, so the predicate of Owns does not filter its changes.
+// Read children in the same form that Owns watches: typed, unstructured or metadata. For example,
+// if Owns watches only the metadata of Deployments but you read a whole Deployment from the cache,
+// that read is tracked, so its changes bypass the predicate of Owns.
 //
-// Nothing is tracked for an object before its first reconcile in this process. If a predicate of
-// For skips objects that are up to date, let it accept the creations with IsInInitialList.
-// TrackReads does not accept those events for you, because your predicate may be there to exclude
-// the objects of another operator.
+// Nothing is tracked for an object until this process has reconciled it once. If a For predicate
+// skips objects that are up to date, make it accept create events that have IsInInitialList set.
+// TrackReads does not do this for you, because the predicate's purpose may be to exclude another
+// operator's objects.
 //
-// Once TrackReads has started to watch a kind, it keeps watching until the controller stops.
-// Restart the operator to end the watch.
+// Once TrackReads starts watching a kind, it keeps watching until the controller stops, so ending
+// the watch requires restarting the operator.
 //
 // # Reads that are not tracked
 //
-// A change of the object that was read starts no reconcile after these reads:
+// After the following reads, a change to the object does not trigger a reconcile:
 //
 //   - reads with a context other than the reconcile's, such as context.TODO()
 //   - reads after Reconcile has returned
@@ -47,55 +48,54 @@ import (
 //   - reads with a second, uncached client, such as one that impersonates a user; if you apply
 //     children with such a client, call Owns for each kind of child
 //
-// If you have written a NewClient function, it must pass the option Cache on to client.New. A
-// NewCache function must return the result of cache.New, or a struct that embeds that result.
-// TrackReads then watches the embedded cache, even if your struct gets the answers to reads from
-// somewhere else.
+// A custom NewClient function must pass the Cache option on to client.New. A custom NewCache
+// function must return the result of cache.New, or a struct that embeds it. TrackReads then watches
+// the embedded cache, even if your struct serves reads from somewhere else.
 //
 // # Kinds that are not cached
 //
 // A kind in the client's DisableFor is still read from the API server, and only its metadata is
-// watched. The client and TrackReads ignore the cache's selectors and transforms for such a kind.
-// Of unstructured objects too, only the metadata is watched, unless the client caches them.
+// watched. Both the client and TrackReads ignore the cache's selectors and transforms for that
+// kind. Unstructured objects are also watched as metadata only, unless the client caches them.
 //
-// TrackReads then sees only names, namespaces and labels, so it cannot evaluate a selector on any
-// other field. Suppose that a reconcile lists the pods of a namespace by spec.nodeName. A change of
-// any pod in that namespace starts a reconcile, even if the pod is on another node. To get fewer
-// reconciles, add a label selector to the List.
+// Because TrackReads then sees only names, namespaces and labels, it cannot evaluate a selector on
+// any other field. For example, if a reconcile lists a namespace's pods by spec.nodeName, a change
+// to any pod in that namespace triggers a reconcile, even if the pod is on another node. To reduce
+// the number of reconciles, add a label selector to the List.
 //
 // # Reads that fail
 //
-// If an object cannot be watched, its read fails, even if its kind is in DisableFor. For a kind
-// that is not cached, the error begins with "TrackReads cannot watch". If you do not need a
-// reconcile when the object changes, read it with GetAPIReader. Otherwise remove the cause:
+// Reading an object that cannot be watched fails, even if its kind is in DisableFor. For an
+// uncached kind, the error begins with "TrackReads cannot watch". If you don't need a reconcile
+// when the object changes, read it with GetAPIReader. Otherwise, fix the cause:
 //
-//   - The operator may not list the kind. Every kind that is read needs the permissions list and
-//     watch.
+//   - The operator is not allowed to list the kind. Grant the list and watch permissions for every
+//     kind that it reads.
 //   - The cache does not cover the namespace. Add the namespace to the cache's options.
-//   - The kind is in DisableFor, and you list it across all namespaces, but the cache covers only
-//     some. Remove the kind from DisableFor. With a ClusterRole, you can instead add the key
-//     cache.AllNamespaces to the kind's ByObject.Namespaces.
-//   - The object is in another shard. Add the kind to the shards' option Whole.
+//   - The kind is in DisableFor and you list it across all namespaces, but the cache covers only
+//     some. Remove the kind from DisableFor or, if you have a ClusterRole, add the
+//     cache.AllNamespaces key to the kind's ByObject.Namespaces.
+//   - The object is in another shard. Add the kind to the shards' Whole option.
 //
-// A read of a kind whose CRD is not installed fails with "no matches for kind", which
-// meta.IsNoMatchError recognises. When you install the CRD, the controller repeats the reconciles
-// that tried to read the kind. If somebody removes a CRD while the operator runs, reads begin to
-// return this error after a few seconds. If the CRD is then installed again, the operator notices
+// Reading a kind whose CRD is not installed fails with "no matches for kind", which
+// meta.IsNoMatchError recognizes. Once you install the CRD, the controller repeats the reconciles
+// that tried to read the kind. If a CRD is removed while the operator is running, reads start
+// returning this error after a few seconds, and if it is then reinstalled, the operator notices
 // within about a minute.
 func (blder *TypedBuilder[request]) TrackReads() *TypedBuilder[request] {
 	blder.trackReads = true
 	return blder
 }
 
-// WithTrackedEventFilter adds a predicate for the events that TrackReads follows
-// in one kind. It does not apply to For, Owns and Watches, and needs TrackReads.
+// WithTrackedEventFilter adds a predicate that filters the events that TrackReads follows for one
+// kind. It requires TrackReads, and does not apply to For, Owns or Watches.
 //
-// The predicate gets objects of the same Go type as object. Events of another type
-// pass unfiltered, which is logged once. Those of a kind that the client reads from
-// the API server have the type *metav1.PartialObjectMetadata, without annotations.
+// The predicate receives objects of the same Go type as object. Events of any other type pass
+// unfiltered, which is logged once.
 //
-// To filter such a kind, pass a *metav1.PartialObjectMetadata in which you have set the API version
-// and the kind.
+// If the client reads a kind from the API server, its events carry a *metav1.PartialObjectMetadata
+// without annotations. To filter them, pass an object of that type with its API version and kind
+// set.
 func (blder *TypedBuilder[request]) WithTrackedEventFilter(object client.Object, p predicate.Predicate) *TypedBuilder[request] {
 	blder.trackedFilters = append(blder.trackedFilters, tracking.Filter{Object: object, Predicate: p})
 	return blder
@@ -112,9 +112,9 @@ func (blder *TypedBuilder[request]) checkTrackedFilters() {
 	}
 }
 
-// forPredicates returns all predicates of For. With TrackReads, they log a warning once if they
-// skip an object of the initial list: that object is not reconciled, so its children and references
-// are not tracked.
+// forPredicates returns all the predicates for For. With TrackReads, they log a one-time warning if
+// they skip an object in the initial list, because the children and references of an object that is
+// never reconciled are not tracked.
 func (blder *TypedBuilder[request]) forPredicates() []predicate.Predicate {
 	predicates := blder.withFilters(blder.forInput.predicates)
 	if !blder.trackReads {
@@ -128,8 +128,8 @@ func (blder *TypedBuilder[request]) forPredicates() []predicate.Predicate {
 	})
 
 	for i, p := range predicates {
-		// The own-status filter skips no creation. Wrapping it would also hide that it reads only
-		// metadata, which saves the cache from decoding objects.
+		// The own-status filter never skips a create event. Wrapping it would also hide the fact that it
+		// reads only metadata, which saves the cache from decoding objects.
 		if _, isOurs := p.(*ownstatus.Filter); !isOurs {
 			predicates[i] = reportsSkips{p, onSkip}
 		}

@@ -58,8 +58,8 @@ func IntoContext(ctx context.Context, k *Keeper) context.Context {
 // Deprecated: Use [recovery.FromContext].
 func FromContext(ctx context.Context) *Keeper { return (*Keeper)(recovery.FromContext(ctx)) }
 
-// Limiter wraps the rate limiter Of. If that panics or returns a negative
-// delay, Keeper notes the fault and the delay is one second.
+// Limiter wraps the rate limiter Of. If Of panics or returns a negative delay, Keeper records the
+// fault and a delay of one second is used instead.
 //
 // Deprecated: Use [recovery.Limiter].
 type Limiter[T comparable] struct {

@@ -3,8 +3,8 @@
 
 package handler
 
-// Inline reports whether a handler is one of this package and calls no user
-// code, so that it neither blocks nor panics after Prepare.
+// Inline reports whether a handler comes from this package and calls no user code, which means that
+// it neither blocks nor panics after Prepare.
 //
 // Deprecated: A cache calls all handlers in the same way.
 func Inline(h any) bool {

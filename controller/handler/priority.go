@@ -11,10 +11,10 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// An eventPriority says how the keys of an event are added to a priority queue.
+// An eventPriority determines how an event's keys are added to a priority queue.
 type eventPriority struct {
-	// withOpts adds keys with AddWithOpts instead of Add, even if value is nil. A user's wrapper of
-	// the queue may override only that method.
+	// withOpts selects AddWithOpts instead of Add even if value is nil, because a user's queue wrapper
+	// may override only that method.
 	withOpts bool
 
 	value *int // nil for the queue's default priority

@@ -12,8 +12,8 @@ import (
 	"k8s.io/utils/lru"
 )
 
-// This file works out which controller of the process made a change, by matching the versions in
-// watch events with those in the responses to writes. Either can arrive first.
+// This file works out which of the process's controllers made a change, by matching the versions in
+// watch events against those in write responses. Either can arrive first.
 
 // maxVersions is the number of recent changes that are remembered.
 const maxVersions = 4096
@@ -27,8 +27,8 @@ const (
 	mainPart               // anything but the status
 )
 
-// A claim describes a controller's write that may have produced the version in its response. That
-// is not certain, because a write that changes nothing returns the version of an earlier writer.
+// A claim describes a controller's write that may have produced the version in its response. It is
+// only a claim because a no-op write returns the version that an earlier writer produced.
 type claim struct {
 	controller string
 	wokenBy    []string // the controllers whose writes led to this one; nil if it had other causes
@@ -78,8 +78,8 @@ func withVersion(id string, f func(*version)) {
 	f(v.(*version))
 }
 
-// madeBy reports whether the write c could have produced v. It must have been sent before the event
-// arrived, and to the part of the object that changed.
+// madeBy reports whether the write c could have produced v, meaning that it was sent before the
+// event arrived and targeted the part of the object that changed.
 func (v *version) madeBy(c claim) bool {
 	if c.controller == "" {
 		return false
@@ -90,9 +90,9 @@ func (v *version) madeBy(c claim) bool {
 	return sentBeforeEvent && wroteChangedPart
 }
 
-// claimVersion credits the write c with the version id from its response, and reports whether it
-// did. It does not if an earlier claim holds or c cannot have produced the version, which means
-// that c changed nothing.
+// claimVersion tries to attribute version id to c, the write that returned it, and reports whether
+// it succeeded. It fails if an earlier claim still holds or if c cannot have produced the version;
+// either way, c was a no-op.
 func claimVersion(id string, c claim) (changed bool) {
 	withVersion(id, func(v *version) {
 		changed = !v.madeBy(v.claim) && v.madeBy(c)
@@ -103,8 +103,8 @@ func claimVersion(id string, c claim) (changed bool) {
 	return changed
 }
 
-// authorOf returns the write that made a change. It is empty if no controller of
-// this process did.
+// authorOf returns the write that made a change, or the zero claim if no controller in this process
+// made it.
 func authorOf(id string) (c claim) {
 	withVersion(id, func(v *version) {
 		if v.madeBy(v.claim) {

@@ -3,12 +3,12 @@
 
 package history
 
-// restPeriods is the number of periods to wait after a search for noise has found none.
+// restPeriods is how many periods to wait after a search for noise finds none.
 const restPeriods = 12
 
-// A focus selects the events of a frequently reconciled key whose old and new objects are compared
-// field by field. A comparison decodes both objects, and most events are outside changes that play
-// no part in a loop. So only two sorts of events are compared:
+// A focus selects which events of a frequently reconciled key have their old and new objects
+// compared field by field. Since a comparison decodes both objects, and most events are outside
+// changes that play no part in a loop, only two sorts of events are compared:
 //
 //   - those of objects that controllers of this process have recently changed
 //   - the first event of each reconcile during a search for noise, that is, for frequent events
@@ -37,7 +37,7 @@ func (w *window) checkSearch() {
 
 // add records that a controller of this process has changed obj.
 func (f *focus) add(obj target) {
-	// Generated names can fill the map. Rotate it early to make room for new ones.
+	// Generated names can fill up the map, so rotate it early to make room.
 	if len(f.written) >= maxTracked {
 		f.written, f.writtenEarlier = nil, f.written
 	}

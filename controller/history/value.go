@@ -13,12 +13,12 @@ import (
 	"strings"
 )
 
-// maxValue is the size in bytes of the largest JSON value that is checked for changes of only
-// timestamps or order.
+// maxValue is the size, in bytes, of the largest JSON value that is checked for timestamp-only or
+// order-only changes.
 const maxValue = 4096
 
-// A value summarizes the change of one field, with the properties that distinguish progress from a
-// loop. It does not hold the field's content.
+// A value summarizes a change to one field. Rather than the field's content, it holds the
+// properties that distinguish progress from a loop.
 type value struct {
 	path      string
 	sum       uint32 // the checksum of the new content
@@ -36,7 +36,7 @@ func (d difference) value() value {
 	before, after := encode(d.before), encode(d.after)
 	v := value{path: d.path, sum: crc32.ChecksumIEEE(after)}
 
-	// A field such as observedGeneration is no sign of progress, because it rises in a loop too.
+	// Fields such as observedGeneration don't indicate progress, because they also increase in a loop.
 	isNumber := len(after) > 0 && after[0] >= '0' && after[0] <= '9'
 	mayShowProgress := inStatus(d.path) || isNumber
 	v.counter = mayShowProgress && !strings.HasSuffix(d.path, "Generation")

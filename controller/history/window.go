@@ -18,8 +18,8 @@ const (
 	maxEvents  = 100 // the most events, and the most writes, that are examined for one run
 	maxTracked = 200 // the most objects, and the most fields, that a window keeps
 
-	// recent is how many values of a field are remembered. It is also the number of runs after a
-	// write during which somebody else's change can count as a reaction to it.
+	// recent is the number of values remembered for each field. It is also the number of runs after a
+	// write during which someone else's change can count as a reaction to it.
 	recent = 8
 
 	// chain is the number of consecutive unprompted runs after which the controller is considered
@@ -30,9 +30,9 @@ const (
 // A window collects statistics about the runs (reconciles) of one key during one period. The rules
 // in loop.go use them to decide whether the key is in a loop.
 //
-// A run is "prompted" if it has an outside cause. The controller's own writes are not such a cause.
-// Nor are "reactions", the changes that others make in response to those writes, such as the status
-// update of a Deployment that the controller has just changed.
+// A run is "prompted" if it has an outside cause. That excludes the controller's own writes and
+// "reactions", which are changes that others make in response to those writes, such as a status
+// update on a Deployment that the controller has just changed.
 //
 // A "rest" is an unprompted run that changes nothing, which suggests that the key has converged.
 type window struct {
@@ -74,7 +74,7 @@ type trend struct {
 	eager    bool // the run asked to be requeued without a pause
 }
 
-// An origin says who or what has caused an event, from the controller's point of view.
+// An origin identifies who caused an event, from the controller's point of view.
 type origin uint8
 
 const (
@@ -84,8 +84,8 @@ const (
 	fromOutside                // anything else; only such an event prompts a run
 )
 
-// isForeign reports whether the change cannot be traced to a write of the controller. A reaction is
-// foreign too, because it is only inferred from its timing.
+// isForeign reports whether the change cannot be traced to one of the controller's writes.
+// Reactions count as foreign, because they are only inferred from their timing.
 func (o origin) isForeign() bool { return o == fromReaction || o == fromOutside }
 
 // An activity counts what has happened to one object during a window.
@@ -156,8 +156,8 @@ func (w *window) add(r *Run, now time.Time) {
 	w.busy += r.record.Took.Duration
 	w.ended = now
 
-	// A timer prompts the run, unless the previous run asked for no pause. So does any cause that
-	// cannot be traced to a write.
+	// A timer counts as prompting the run unless the previous run asked to be requeued without a
+	// pause. Any cause that cannot be traced to a write also prompts it.
 	previous := w.trend
 	causes := r.record.Causes
 	byTimer := slices.ContainsFunc(causes, planned)
@@ -259,8 +259,8 @@ func isHeartbeat(e *sighting) bool {
 	return len(e.values) > 0
 }
 
-// isReaction reports whether the foreign change e responds to a recent write of the controller. o
-// is the activity of the changed object, and lastRest the number of the latest rest before e.
+// isReaction reports whether the foreign change e is a response to one of the controller's recent
+// writes. o is the changed object's activity, and lastRest is the number of the last rest before e.
 func (w *window) isReaction(e *sighting, o *activity, lastRest int) bool {
 	isChildOrStatus := e.owned || e.part == statusPart
 	if !isChildOrStatus || e.completes() {
@@ -275,7 +275,7 @@ func (w *window) isReaction(e *sighting, o *activity, lastRest int) bool {
 	return recentlyWritten || recentlyDeleted
 }
 
-// add counts a change to the value v. own says whether the controller made it.
+// add records a change to the value v. own is true if the controller made it.
 func (t *tally) add(v value, own bool) {
 	side, opposite := &t.own, &t.others
 	if !own {
@@ -297,8 +297,8 @@ func (t *tally) add(v value, own bool) {
 // wrote reports whether v is one of the writer's recent values.
 func (w *writer) wrote(v value) bool { return slices.Contains(w.sums[:min(w.changes, recent)], v.sum) }
 
-// addEffects counts the writes of a run that changed something. current is the trend including that
-// run. The run counts as:
+// addEffects counts a run's effective writes. current is the trend including that run, which is
+// counted as:
 //
 //   - progress if it wrote an object for the first or second time
 //   - grew if the create event of one object led it to create another of the same kind
@@ -345,8 +345,8 @@ func (w *window) addEffects(r *Run, current trend) {
 	count(&w.replaced, replaced)
 }
 
-// targetOf returns the object that e has changed. DeleteAllOf names no object, so it is assumed to
-// have deleted the one that was created last, if that has the same kind.
+// targetOf returns the object that e changed. Since DeleteAllOf names no object, it is assumed to
+// have deleted the most recently created one, provided that the kinds match.
 func (w *window) targetOf(e effect) target {
 	namesNoObject := e.name == "" || strings.HasSuffix(e.name, "/")
 	if e.deleted && namesNoObject && e.kind == w.lastCreated.kind {

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Inline reports whether a predicate is one of this package and calls no user
-// code, so that it neither blocks nor panics.
+// Inline reports whether a predicate comes from this package and calls no user code, which means
+// that it neither blocks nor panics.
 //
 // Deprecated: A cache calls all handlers, and so all predicates, in the same way.
 func Inline[object any](p TypedPredicate[object]) bool {

@@ -5,15 +5,15 @@ package priorityqueue
 
 import "k8s.io/apimachinery/pkg/types"
 
-// Because sets the cause of the following adds.
+// Because sets the cause for subsequent adds.
 //
 // Deprecated: Use [Traced.SetCause].
 func (t *Traced[T]) Because(source string, e Event, object types.NamespacedName) {
 	t.SetCause(source, e, object)
 }
 
-// Next finishes the last key and takes the next one. The zero Taken finishes
-// nothing.
+// Next finishes the last key and takes the next one. If last is the zero Taken, nothing is
+// finished.
 //
 // Deprecated: Use Finish and Take.
 func (t *Traced[T]) Next(last Taken[T]) (next Taken[T], shutdown bool) {

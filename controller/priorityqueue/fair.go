@@ -11,12 +11,12 @@ import (
 	"github.com/wherry-dev/wherry/controller/recovery"
 )
 
-// FairBy makes tenants take turns within each priority, however many keys they
-// have. The keys of one tenant keep their order. tenant is called for each add,
-// without the queue's lock. If it is nil, all keys have the same tenant.
+// FairBy serves tenants round-robin within each priority, regardless of how many keys each has. A
+// tenant's own keys stay in order. The tenant function is called on every add, without the queue's
+// lock held. If it is nil, all keys belong to the same tenant.
 //
-// With turns alone, a tenant with many keys would wait for all other tenants again and again. So
-// while a key has been waiting for at least AgeAfter, every second key that is taken from its
+// With round-robin alone, a tenant with many keys would wait behind all the others over and over.
+// Therefore, while any key has been waiting for at least AgeAfter, every second key taken from its
 // priority is the oldest one, whichever tenant it belongs to.
 func FairBy[T comparable](tenant func(key T) string) Opt[T] {
 	return func(o *Opts[T]) { o.tenant = &tenant }
@@ -65,7 +65,7 @@ func (l *list[T]) take(e *entry[T])                          { l.remove(e) }
 func (l *list[T]) choose(first *entry[T], _ int64) *entry[T] { return first }
 func (l *list[T]) size() int                                 { return l.len }
 
-// turns has a list for each tenant with ready entries, and serves them round robin.
+// turns keeps a list for each tenant that has ready entries, and serves the lists round-robin.
 type turns[T comparable] struct {
 	order      linked.List                // each tenant's *list[T]; the front has the next turn
 	byTenant   map[string]*linked.Element // each tenant's element in order
@@ -125,8 +125,8 @@ func (t *turns[T]) choose(first *entry[T], now int64) *entry[T] {
 }
 
 // oldestBelow returns the oldest idle entry with a lower priority than top, or top if there is
-// none. A fair queue uses it to keep low priorities from starving. The oldest entry overall would
-// not do, because it would belong to whichever tenant floods the queue.
+// none. A fair queue uses it to keep low priorities from starving. It can't simply use the oldest
+// entry overall, which would belong to whichever tenant is flooding the queue.
 func (q *queue[T]) oldestBelow(top *entry[T]) *entry[T] {
 	oldest := top
 	for _, l := range q.levels[:q.levels.find(top.priority)] {

@@ -14,12 +14,12 @@ import (
 // init provides metrics for the named queues that an operator creates with client-go, as
 // controller-runtime does.
 //
-// client-go accepts only the first provider. If the program imports another one, that one should
-// win, so this init must run late. Among the packages whose imports are initialized, Go picks the
-// first by import path. Unlike controller-runtime's path, ours sorts before k8s.io/component-base
+// client-go accepts only the first provider, and any other provider that the program imports should
+// win, so this init must run late. Of the packages whose imports are initialized, Go picks the
+// first by import path, and ours (unlike controller-runtime's) sorts before k8s.io/component-base
 // and most others.
 //
-// Importing net/http/httputil delays this package. httputil has no side effects, and its path sorts
-// late. It also cannot be ready before the other providers, because it depends on net/http, as
-// every package with Prometheus metrics does.
+// To delay this package, we import net/http/httputil, which has no side effects and whose path
+// sorts late. It also cannot become ready before the other providers, because it depends on
+// net/http just like every package with Prometheus metrics.
 func init() { workqueue.SetProvider(metrics.WorkqueueMetricsProvider{}) }

@@ -10,19 +10,19 @@ import (
 	"strings"
 )
 
-// maxFrames limits how much of a stack is searched for the place of a panic.
+// maxFrames limits how many stack frames are searched for the location of a panic.
 const maxFrames = 64
 
-// placeOfPanic identifies the lines of user code that have led to the calling goroutine's latest
-// panic. It finds a panic only while the deferred calls for it are running.
+// placeOfPanic identifies the lines of user code that led to the calling goroutine's latest panic.
+// It works only while that panic's deferred calls are running.
 //
-// One line would not do, because two callers of resource.MustParse are two bugs. Nor would the whole
-// stack, because Wherry reaches one map function in several ways.
+// A single line is too little, because two callers of resource.MustParse are two separate bugs. The
+// whole stack is too much, because Wherry can reach the same map function by several paths.
 func placeOfPanic() (place string, panicked bool) {
 	var callers [maxFrames]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers[:])])
 
-	// Go by files, because an inlined closure is named after the package of its caller.
+	// Match on file paths, because an inlined closure is named after its caller's package.
 	frame, more := frames.Next()
 	controllerDir := path.Dir(path.Dir(frame.File)) + "/"
 

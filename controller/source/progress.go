@@ -31,7 +31,7 @@ type progress struct {
 	mu         sync.Mutex
 	lastActive time.Time // when a call last began or returned
 
-	// calls are the running calls, oldest first. There can be several, because each namespace can
+	// calls holds the running calls, oldest first. There can be several, because each namespace can
 	// have its own informer.
 	calls []*call
 }
@@ -67,8 +67,8 @@ func (p *progress) end(c *call) {
 	p.lastActive, p.calls = time.Now(), slices.DeleteFunc(p.calls, func(other *call) bool { return other == c })
 }
 
-// behind returns an error that describes how far the handler has got. It returns nil if the handler
-// has not been called yet.
+// behind returns an error describing the handler's progress, or nil if the handler has not been
+// called yet.
 func (p *progress) behind() *sources.BehindError {
 	p.mu.Lock()
 	defer p.mu.Unlock()

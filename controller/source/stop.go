@@ -34,7 +34,7 @@ func newCacheStopDetector(c cache.Cache) cacheStopDetector {
 
 func (d cacheStopDetector) hasStopped() bool { return d.cache != nil && d.cache.CacheHasStopped() }
 
-// stoppedForGood reports whether the source has lost its cache for good. That is never certain with
+// stoppedForGood reports whether the source has permanently lost its cache. It is always false for
 // a wrapper, which may have switched to another cache.
 func (d cacheStopDetector) stoppedForGood() bool { return !d.wrapped && d.hasStopped() }
 
