@@ -14,15 +14,16 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// A Call describes one call of keep's Apply, so that it can be compared with the other calls of the
+// A Call describes one call to keep's Apply, so that it can be compared with the other calls in the
 // same reconcile.
 //
-// Apply maintains a set of children for an owner, such as the Deployment and the Service of a
-// custom resource. It creates or updates the children that it is given: it "wants" them. It deletes
-// the other children of the set: it "prunes" them.
+// Apply maintains a set of children for an owner, such as a custom resource's Deployment and
+// Service. It creates or updates the children that it is given (it "wants" them) and deletes the
+// rest of the set (it "prunes" them).
 //
-// A set is identified by its owner and its field owner. So two calls for one owner either apply the
-// same set, and may prune each other's children, or they apply two sets, and are called siblings.
+// A set is identified by its owner and field owner. Two calls for the same owner therefore either
+// apply the same set, in which case they may prune each other's children, or apply different sets,
+// in which case they are called siblings.
 type Call struct {
 	Owner      Owner
 	FieldOwner string // the name of the set, which is also its manager in server-side apply
@@ -31,8 +32,8 @@ type Call struct {
 	Wants  []Want             // the children that were passed to Apply
 	Wanted map[Child]bool     // the same children, for lookups by kind and name
 
-	// The remaining fields serve to tell whether two calls write to the same cluster. If they do
-	// not, children with equal names are different objects.
+	// The remaining fields are used to determine whether two calls write to the same cluster. If they
+	// don't, children with the same name are different objects.
 
 	// Cluster is the RESTMapper of the call's client. Calls that share a mapper share a cluster.
 	Cluster meta.RESTMapper
@@ -45,8 +46,8 @@ type Call struct {
 	// call: if both calls read the same UID, they share a cluster.
 	ReadUID func(context.Context, Want) (types.UID, error)
 
-	// These lists of earlier calls prevent repeated requests. They need no lock, because only the
-	// goroutine of this call uses them.
+	// These lists of earlier calls avoid repeated requests. They need no lock, because only this
+	// call's goroutine uses them.
 	otherClusterCalls []*Call // found to be for another cluster
 	timedOutCalls     []*Call // reading the UIDs has timed out
 }
@@ -64,14 +65,14 @@ type Want struct {
 	Version string         // the API version of its kind
 	Fields  map[string]any // its manifest as decoded JSON, or nil
 
-	// Retained is set by the rule keep.Retain. Such a child is never pruned, and outlives its owner.
+	// Retained is set by the keep.Retain rule. The child is never pruned and outlives its owner.
 	Retained bool
 
 	// HasData is set if deleting the child destroys stored data, as for a PersistentVolumeClaim.
 	HasData bool
 
-	// IsUnique is set by the rules keep.Once and keep.Initial. Such a child has values that are
-	// written only at its creation, such as a generated password, and could not be restored.
+	// IsUnique is set by the keep.Once and keep.Initial rules. The child has values, such as a
+	// generated password, that are written only on creation and could not be restored.
 	IsUnique bool
 
 	// Content is set if the child is a "holder": a Namespace or a CRD. It describes the objects that

@@ -9,20 +9,20 @@ import (
 	"sync"
 )
 
-// Calls records the calls of keep's Apply in one reconcile, and rejects a call that works against
-// an earlier one.
+// Calls records the calls to keep's Apply during one reconcile, and rejects any call that works
+// against an earlier one.
 //
-// Each call is for a set of children. It writes the children that it is given (it "wants" them),
-// and deletes the rest of the set (it "prunes" them). So two calls for one set can disagree:
+// Each call writes the children that it is given (it "wants" them) and deletes the rest of their
+// set (it "prunes" them), so two calls for the same set can disagree:
 //
 //	set.Apply(ctx, c, owner, service)    // creates the Service, and prunes the Deployment
 //	set.Apply(ctx, c, owner, deployment) // creates the Deployment, and prunes the Service
 //
-// A child that one call wants and another prunes is "disputed". That is not always a mistake: a
-// program may leave a child out once, in order to replace it. So a call is rejected only if the
-// dispute would destroy data, or if it is a loop, which repeats in every reconcile as above.
+// A child that one call wants and another prunes is "disputed". A dispute is not always a mistake,
+// since a program may omit a child once in order to replace it. A call is therefore rejected only
+// if the dispute would destroy data or is a loop that repeats on every reconcile, as above.
 //
-// Apply first calls Conflict for each child, then Begin, and End after its writes.
+// Apply calls Conflict for each child, then Begin, and finally End once its writes are done.
 //
 // The zero value is ready to use. A Calls is safe for concurrent use.
 type Calls struct {
@@ -62,8 +62,8 @@ func (c *Calls) Conflict(ctx context.Context, call *Call, want Want) error {
 	return nil
 }
 
-// Begin records the start of call, or rejects it and returns the disputed child that is the reason.
-// A rejected call must write nothing.
+// Begin records the start of call, or rejects it and returns the disputed child responsible. A
+// rejected call must not write anything.
 func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,8 +88,8 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 	added := later.prunedBy(earlier.Call) // wanted only by the later call
 
 	for _, want := range dropped {
-		// If each call prunes children of the other, and one was only just created, this is no
-		// replacement. It is a loop, which need not be seen to repeat.
+		// If each call prunes the other's children and one of them was only just created, this can't be a
+		// replacement. Treat it as a loop without waiting for it to repeat.
 		if len(added) > 0 && slices.Contains(earlier.Created, want.Child) {
 			c.Loops.recordCertainLoop(later, want.Child)
 			return want.Child, true
@@ -100,7 +100,7 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 			return want.Child, true
 		}
 
-		// Earlier reconciles may have shown a loop. Its entry expires unless each rejection renews it.
+		// Earlier reconciles may have revealed a loop. Renew its entry on each rejection, or it expires.
 		isKnownLoop := c.Loops.renewIfKnown(later, want.Child)
 		if isKnownLoop {
 			return want.Child, true
@@ -108,8 +108,8 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 	}
 
 	for _, want := range added {
-		// The earlier call will delete the child in the next reconcile. It cannot reach the stored
-		// data if it writes to another cluster.
+		// The earlier call will delete the child in the next reconcile, although it can't reach the
+		// stored data if it writes to another cluster.
 		losesData := want.IsUnique || (want.HasData && shareMapper(earlier.Call, later))
 		if losesData {
 			return want.Child, true
@@ -141,8 +141,8 @@ func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	return c.holdersToRetain(call)
 }
 
-// countUndone tells c.Loops about each child on which call has undone the work of another call for
-// the same set. deleted is what call has deleted. The caller must hold c.mu.
+// countUndone reports to c.Loops each child for which call has undone the work of another call for
+// the same set. deleted lists the children that call deleted. The caller must hold c.mu.
 func (c *Calls) countUndone(call *Call, deleted []Child) {
 	undone := map[Child]bool{}
 	for _, other := range c.records {
@@ -150,8 +150,8 @@ func (c *Calls) countUndone(call *Call, deleted []Child) {
 			continue
 		}
 
-		// A deletion was wasted if call wants the child, or the other call has just created it.
-		// Wanting it is enough, because a finalizer can delay its return until a later reconcile.
+		// A deletion was wasted if call wants the child or the other call has just created it. Wanting it
+		// is enough, because a finalizer can delay its recreation until a later reconcile.
 		for _, child := range slices.Concat(other.Deleted, deleted) {
 			if call.Wanted[child] || slices.Contains(other.Created, child) {
 				undone[child] = true
@@ -172,8 +172,8 @@ func (r *record) forgetDeletions(counted map[Child]bool) {
 	r.Deleted = slices.DeleteFunc(r.Deleted, func(child Child) bool { return counted[child] })
 }
 
-// holdersToRetain returns the holders of call that contain a retained child of a sibling in the
-// same cluster, and the other way round. The caller must hold c.mu.
+// holdersToRetain returns call's holders that contain a retained child of a sibling in the same
+// cluster, and vice versa. The caller must hold c.mu.
 func (c *Calls) holdersToRetain(call *Call) []Want {
 	var holders []Want
 	for _, other := range c.records {

@@ -22,8 +22,8 @@ func (c Child) String() string {
 	return c.Kind.Kind + " " + c.Key.String()
 }
 
-// Content describes the objects that Kubernetes deletes along with a Namespace or a CRD. Such a
-// Namespace or CRD is called their holder. For an object that is no holder, Content is zero.
+// Content describes the objects that Kubernetes deletes along with a Namespace or CRD, which is
+// called their holder. It is zero for any other object.
 type Content struct {
 	Namespace string           // set for a Namespace, which holds all objects in it
 	Kind      schema.GroupKind // set for a CRD, which holds all objects of its kind
@@ -35,8 +35,8 @@ func (c Content) Has(child Child) bool {
 	return isInNamespace || c.Kind == child.Kind
 }
 
-// Contents is the set of the namespaces and kinds that some children belong to. Look up the Content
-// of a holder to find out whether it holds any of those children.
+// Contents is the set of namespaces and kinds that a group of children belong to. To find out
+// whether a holder holds any of those children, look up its Content.
 type Contents map[Content]bool
 
 // Add adds the namespace and the kind of child to the set.

@@ -13,25 +13,26 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// maxComparison limits the reads that compare an object on two servers, if the clients' configs
+// maxComparison is the timeout for comparing an object on two servers when the clients' configs
 // already suggest different clusters.
 const maxComparison = 2 * time.Second
 
-// shareMapper reports whether two calls use the same RESTMapper, and thus the same cluster.
-// Wrappers of a client pass its mapper on. Mappers that cannot be compared count as the same.
+// shareMapper reports whether two calls use the same RESTMapper, and therefore the same cluster.
+// This works through client wrappers, which pass the mapper on. Mappers that are not comparable are
+// assumed to be the same.
 //
 // A false result proves nothing, because two clients for one cluster can have separate mappers.
 func shareMapper(earlier, later *Call) bool {
 	return !reflect.ValueOf(earlier.Cluster).Comparable() || earlier.Cluster == later.Cluster
 }
 
-// knownToBeApart reports whether the later call has recorded that the earlier one is for another
-// cluster. Only the goroutine of the later call may ask.
+// knownToBeApart reports whether the later call has recorded that the earlier one targets another
+// cluster. It must be called only from the later call's goroutine.
 func knownToBeApart(earlier, later *Call) bool {
 	return slices.Contains(later.otherClusterCalls, earlier)
 }
 
-// A clusterRelation says whether two calls write to the same cluster.
+// A clusterRelation describes whether two calls write to the same cluster.
 type clusterRelation int
 
 const (
@@ -41,15 +42,15 @@ const (
 	unknownCluster                        // the configs do not settle it, and a read has failed
 )
 
-// compareClusters asks both servers for holder, a Namespace or a CRD, to find out whether they are
-// the same cluster. The error is that of the failed read if the result is unknownCluster.
+// compareClusters determines whether two servers are the same cluster by reading holder, a
+// Namespace or CRD, from both. With unknownCluster, it also returns the failed read's error.
 func (s siblings) compareClusters(ctx context.Context, holder Want) (clusterRelation, error) {
 	reads := s.readUIDs(ctx, holder, holder)
 	if reads.likelyApart && !reads.foundOneObject() {
 		return apartByConfig, nil
 	}
 
-	// The configs have not settled it, so both answers are needed.
+	// The configs are inconclusive, so both responses are needed.
 	for _, err := range []error{reads.earlierErr, reads.laterErr} {
 		if err != nil && !apierrors.IsNotFound(err) {
 			return unknownCluster, err
@@ -72,7 +73,7 @@ type uidReads struct {
 	timedOut    bool // the reads have used up the short time that they get if likelyApart is set
 }
 
-// readUIDs sends two requests: one for each child, to the server of its call.
+// readUIDs reads each child's UID from its own call's server.
 func (s siblings) readUIDs(ctx context.Context, earlierChild, laterChild Want) uidReads {
 	reads := uidReads{likelyApart: serversDiffer(s.earlier.Client, s.later.Client)}
 	ctx, cancel := comparisonContext(ctx, reads.likelyApart)
@@ -92,8 +93,8 @@ func (r uidReads) foundOneObject() bool {
 }
 
 // comparisonContext returns the context for reading an object from both servers. If they are
-// probably different clusters, it has a short timeout, so that an unresponsive cluster cannot use
-// up the time of a call for the other one.
+// probably different clusters, it sets a short timeout, so that an unresponsive cluster cannot
+// exhaust the deadline of a call that targets the other one.
 func comparisonContext(ctx context.Context, likelyApart bool) (context.Context, context.CancelFunc) {
 	if !likelyApart {
 		return ctx, func() {}

@@ -8,8 +8,8 @@ import "context"
 // Key is the context key of the *Calls of a reconcile.
 type Key struct{}
 
-// Ensure returns a context that carries a Calls. The context of a controller's reconcile already
-// has one, and is returned unchanged.
+// Ensure returns a context that carries a Calls. A controller's reconcile context already carries
+// one, so it is returned unchanged.
 func Ensure(ctx context.Context) context.Context {
 	if ctx.Value(Key{}) != nil {
 		return ctx

@@ -11,31 +11,31 @@ import (
 )
 
 const (
-	// A child is in a loop once calls have undone each other's work on it loopCount times, with at
-	// most loopPause between one time and the next.
+	// A child is in a loop once calls have undone each other's work on it loopCount times, no more
+	// than loopPause apart.
 	loopCount = 3
 	loopPause = time.Minute
 
-	// loopMemory is how long a loop is remembered after a call was last rejected for it. It is
-	// longer than the longest backoff, so that the retry is rejected too.
+	// loopMemory is how long a loop is remembered after it last caused a rejection. It exceeds the
+	// maximum backoff so that the retry is rejected too.
 	loopMemory = time.Hour
 )
 
-// Loops detects children that a controller's calls of Apply create and delete over and over. It
-// counts across reconciles, because within a single one a loop looks like a deliberate replacement.
+// Loops detects children that a controller's Apply calls keep creating and deleting. It counts
+// across reconciles, because within a single reconcile a loop looks like a deliberate replacement.
 //
 // The zero value is ready to use. A nil *Loops remembers nothing.
 type Loops struct {
-	// Untracked guards the warning about children that TrackReads cannot watch. It is kept with the
-	// controller, because the client that applies them may be new in each reconcile.
+	// Untracked guards the warning about children that TrackReads cannot watch. It lives with the
+	// controller because each reconcile may apply them with a new client.
 	Untracked sync.Once
 
 	initOnce sync.Once
 	counts   *cache.Expiring // an int for each loopKey
 }
 
-// A loopKey identifies a child of one set. owner includes the generation, so the count restarts
-// with each change of the spec, which may be a valid reason to replace the child.
+// A loopKey identifies a child of one set. Because a spec change may be a valid reason to replace
+// the child, owner includes the generation, which restarts the count.
 type loopKey struct {
 	owner      Owner
 	fieldOwner string
@@ -62,8 +62,8 @@ func (l *Loops) count(call *Call, child Child) {
 	l.set(key, l.get(key)+1, loopPause)
 }
 
-// recordCertainLoop marks child as being in a loop, which a change of the owner's spec does not
-// end.
+// recordCertainLoop marks child as being in a loop that persists across changes to the owner's
+// spec.
 func (l *Loops) recordCertainLoop(call *Call, child Child) {
 	l.set(keyForAnySpec(call, child), loopCount, loopMemory)
 }

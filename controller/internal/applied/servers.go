@@ -13,8 +13,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// serversDiffer reports whether the configs of a and b suggest different clusters. That is not
-// proof, because a proxy has its own address and CA. It returns false if either client is nil.
+// serversDiffer reports whether the configs of a and b suggest different clusters. This is only a
+// hint, because a proxy has its own address and CA. It returns false if either client is nil.
 func serversDiffer(a, b extension.Client) bool {
 	if a == nil || b == nil {
 		return false
@@ -28,7 +28,7 @@ func serversDiffer(a, b extension.Client) bool {
 		return false // without TLS verification, any address could lead to the other's server
 	}
 
-	// A pod and a kubeconfig reach one cluster at two addresses, but usually trust the same CA.
+	// A pod and a kubeconfig use different addresses for one cluster, but usually trust the same CA.
 	return addressOf(ours) != addressOf(theirs) && !shareCA(caOf(ours), caOf(theirs))
 }
 

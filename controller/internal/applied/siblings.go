@@ -10,15 +10,15 @@ import (
 	"slices"
 )
 
-// This file compares siblings: two calls of Apply for different sets of children with one owner.
+// This file compares siblings, which are Apply calls for different sets with the same owner.
 // Siblings never prune each other's children, but they can conflict in two ways:
 //
-//   - Both want the same child. Each would label it as a member of its own set in every reconcile.
-//   - One wants a holder, which is a Namespace or a CRD. The other wants a retained child inside
-//     it, which must never be deleted. Kubernetes would delete that child along with the holder.
+//   - Both want the same child, so each would relabel it as its own on every reconcile.
+//   - One wants a holder (a Namespace or CRD) and the other wants a retained child inside it. That
+//     child must never be deleted, but Kubernetes would delete it along with the holder.
 //
-// Neither is a conflict if the calls write to different clusters. Finding that out can take
-// requests, so it is checked last.
+// Neither is a conflict if the calls write to different clusters. This is checked last, because it
+// can require API requests.
 
 // ErrShared is wrapped by the error for a child that two sets want.
 var ErrShared = errors.New("the child is also in the set")
@@ -29,7 +29,7 @@ type siblings struct{ earlier, later *Call }
 // check returns an error if a child of the later call conflicts with a child of the earlier one.
 // The caller reports the error for laterChild, so the message does not repeat that name.
 func (s siblings) check(ctx context.Context, laterChild Want) error {
-	// Most children can have no part in either conflict, and need no search.
+	// Skip the search for the majority of children, which can't be involved in either conflict.
 	mayConflict := s.earlier.Wanted[laterChild.Child] || laterChild.Retained || laterChild.isHolder()
 	if !mayConflict {
 		return nil
@@ -57,8 +57,8 @@ func (s siblings) check(ctx context.Context, laterChild Want) error {
 	return nil
 }
 
-// confirmLoss decides whether deleting holder would really destroy a retained child of the other
-// call, as lossErr says. It returns lossErr, unless the calls are for different clusters.
+// confirmLoss checks whether deleting holder would really destroy the other call's retained child.
+// It returns lossErr, which describes that loss, unless the calls target different clusters.
 func (s siblings) confirmLoss(ctx context.Context, holder Want, lossErr error) error {
 	if shareMapper(s.earlier, s.later) {
 		return lossErr
@@ -74,7 +74,7 @@ func (s siblings) confirmLoss(ctx context.Context, holder Want, lossErr error) e
 		s.later.otherClusterCalls = append(s.later.otherClusterCalls, s.earlier)
 		return nil
 	case apartByHolder:
-		// This is not recorded, so other holders are still compared, and Calls.End protects them.
+		// Don't record this, so that other holders are still compared and Calls.End protects them.
 		return nil
 	case unknownCluster:
 		return fmt.Errorf("%w (if the sets are in different clusters, both clients must be able to get %s: %w)", lossErr, holder, err)
@@ -90,8 +90,8 @@ func (s siblings) checkShared(ctx context.Context, earlierChild, laterChild Want
 	}
 
 	if !shareMapper(s.earlier, s.later) {
-		// Equal names in two clusters are common, so ask the servers only if data is at stake: when
-		// just one of the calls has the rule Retain, which the other would undo.
+		// The same name often appears in two clusters, so ask the servers only if data is at stake, that
+		// is, if just one call has the Retain rule and the other would undo it.
 		dataAtStake := earlierChild.Retained != laterChild.Retained
 		timedOutBefore := slices.Contains(s.later.timedOutCalls, s.earlier)
 		if !dataAtStake || timedOutBefore {
@@ -112,12 +112,12 @@ func (s siblings) checkShared(ctx context.Context, earlierChild, laterChild Want
 // areCompatible reports whether two sets can apply a and b to one object without overwriting each
 // other forever.
 func areCompatible(a, b Want) bool {
-	// Only on a retained child do all sets write the same labels.
+	// Different sets write the same labels only if the child is retained.
 	if !a.Retained || !b.Retained {
 		return false
 	}
 
-	// Values that are written only at the creation may differ, such as two generated passwords.
+	// Values that are written only on creation, such as generated passwords, are allowed to differ.
 	hasCreationOnlyValues := a.IsUnique || b.IsUnique
 	if hasCreationOnlyValues {
 		return true
@@ -146,8 +146,8 @@ func differ(ours, theirs map[string]any) bool {
 	return false
 }
 
-// wouldDeleteAlong reports whether child, which belongs to a sibling, is retained and would still
-// be lost if the set of c pruned holder.
+// wouldDeleteAlong reports whether pruning holder from c's set would delete child, which belongs to
+// a sibling, even though it is retained.
 func (c *Call) wouldDeleteAlong(holder, child Want) bool {
 	if !child.Retained || holder.Retained {
 		return false

@@ -10,18 +10,19 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// A batch groups the status writes within one call of keep.Status. It determines how soon
-// TrackReads queues the other objects that have read the written one.
+// A batch groups the status writes made during one keep.Status call. It determines how soon
+// TrackReads queues other objects that have read the written object.
 //
-// Take two objects that read each other, and whose reconciles fail with a new request ID in each
-// error. Each failure writes a new message. If that write queued the other object at once, the two
-// would wake each other for ever, and neither would back off. So TrackReads delays the event of a
-// write that changes only messages.
+// Consider two objects that read each other and whose reconciles keep failing with a new request ID
+// in each error, so that every failure writes a new message. If that write queued the other object
+// immediately, the two would wake each other forever without backing off. TrackReads therefore
+// delays the event for a write that changes only messages.
 //
-// Writes cannot be judged one by one. For example, keep.External saves a condition before it calls
-// the provider, and keep.Status removes that condition if the provider rejects the call. Each write
-// changes more than messages, but together they do not. So the events wait until keep.Status has
-// returned, and the status before its first write is compared with the status after its last.
+// Writes cannot be judged individually. For example, keep.External saves a condition before calling
+// the provider, and keep.Status removes it again if the provider rejects the call. Each write
+// changes more than messages, but the two together don't. Events are therefore held until
+// keep.Status returns, and the status before its first write is compared with the status after its
+// last.
 type batch struct {
 	mu           sync.Mutex
 	ended        bool
@@ -79,9 +80,9 @@ func (b *batch) end() {
 	b.first, b.last, b.callbacks = nil, nil, nil
 }
 
-// AfterBatch reports whether the update from before to after is a write by this controller that
-// belongs to a batch. If so, callback takes over the event: it is called when the batch ends, or at
-// once if it has already ended. If not, the caller must handle the event as usual.
+// AfterBatch reports whether the update from before to after is one of this controller's writes and
+// belongs to a batch. If so, callback takes over the event, and is called when the batch ends (or
+// immediately, if it already has). Otherwise the caller must handle the event as usual.
 //
 // callback is called with the batch locked, so it must not use the batch.
 func (f *Filter) AfterBatch(before, after metav1.Object, callback func(onlyMessages bool)) bool {

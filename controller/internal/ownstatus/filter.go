@@ -19,13 +19,12 @@ import (
 )
 
 const (
-	// maxWrites is how many writes a controller remembers. The event of a forgotten write starts a
-	// reconcile.
+	// maxWrites is the number of writes that a controller remembers. The event for a forgotten write
+	// triggers a reconcile.
 	maxWrites = 512
 
-	// maxAnswerWait is how long an event waits for the response to a write. The two travel
-	// separately, so the event can arrive first. If the response takes longer than this, the event
-	// starts a reconcile.
+	// maxAnswerWait is how long an event waits for the response to its write, which travels separately
+	// and can arrive later. If the wait times out, the event triggers a reconcile.
 	maxAnswerWait = time.Second
 )
 
@@ -51,7 +50,7 @@ type version struct {
 
 func versionOf(obj metav1.Object) version { return version{obj.GetUID(), obj.GetResourceVersion()} }
 
-// write is one request that writes a status.
+// A write represents one status write request.
 type write struct {
 	batch *batch        // nil for a write outside of keep.Status
 	done  chan struct{} // closed when the request has ended
@@ -61,7 +60,7 @@ type write struct {
 	result string
 }
 
-// New returns a filter that knows of no write.
+// New returns a filter with no recorded writes.
 func New() *Filter { return &Filter{writes: lru.New(maxWrites), open: new(atomic.Pointer[batch])} }
 
 // ReadsMetadataOnly implements extension.MetadataPredicate.
@@ -84,8 +83,8 @@ func (f *Filter) Begin(obj metav1.Object) (end func()) {
 	}
 }
 
-// resultOf returns the resourceVersion that obj got from an own write, or "" if no own write has
-// replaced this version of obj. If such a write is still in flight, it waits up to maxAnswerWait.
+// resultOf returns the resourceVersion produced by the own write that replaced this version of obj,
+// or "" if there is none. If the write is still in flight, it waits up to maxAnswerWait.
 func (f *Filter) resultOf(obj metav1.Object) string {
 	found, known := f.writes.Get(versionOf(obj))
 	if !known {
@@ -103,9 +102,9 @@ func (f *Filter) resultOf(obj metav1.Object) string {
 
 // IsOutdated reports whether an own write has replaced this version of obj.
 //
-// A cache that does not wait for own writes can give a reconcile the object from before the last
-// write. Normally the event of that write would start another reconcile, which would see the
-// current object. But this filter drops that event, so the caller must request the next reconcile.
+// A cache that does not wait for own writes can hand a reconcile the object from before the last
+// write. Normally that write's event would trigger another reconcile with the current object, but
+// this filter drops the event, so the caller must request the next reconcile itself.
 func (f *Filter) IsOutdated(obj metav1.Object) bool { return f != nil && f.resultOf(obj) != "" }
 
 // Update implements predicate.Predicate. It rejects an update that is exactly one own write.

@@ -14,10 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// ErrNil is the error of a source that is nil.
+// ErrNil is the error for a nil source.
 var ErrNil = errors.New("the source is nil")
 
-// ErrStopped says that a source cannot sync because the program has ended what it watches.
+// ErrStopped means that a source cannot sync because the program has stopped what it watches.
 var ErrStopped = errors.New("the informer or its cache was stopped")
 
 // EndsWithDone reports whether a source.Run is certain to deliver no more events once its Done
@@ -46,8 +46,8 @@ type setupKey struct{}
 // while its controller was not running. When a wrapped cache stops, a setup watch waits for the
 // wrapper to get a new cache, whereas any other watch ends.
 //
-// Call started when the source's Start has returned. It clears the flag, so that sources which a
-// user's source starts later with the same context do not inherit it.
+// Call started once the source's Start has returned. This clears the flag, so that it is not
+// inherited by any sources that a user's source later starts with the same context.
 func WithSetup(ctx context.Context, setup bool) (_ context.Context, started func()) {
 	var isSetup atomic.Bool
 	isSetup.Store(setup)

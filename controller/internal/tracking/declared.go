@@ -44,7 +44,7 @@ func (d *Declared) hasKind(obj client.Object, kind schema.GroupKind) bool {
 	return err == nil && gvk.GroupKind() == kind
 }
 
-// isOwnObject reports whether kind and object identify the For object that key stands for.
+// isOwnObject reports whether kind and object identify the For object that key refers to.
 func (d *Declared) isOwnObject(key types.NamespacedName, kind schema.GroupKind, object types.NamespacedName) bool {
 	return kind == d.ForKind && key == object
 }
@@ -59,8 +59,8 @@ func (d *Declared) filtersOf(kind schema.GroupKind) []Filter {
 	return slices.DeleteFunc(slices.Clone(d.Filters), func(f Filter) bool { return !d.hasKind(f.Object, kind) })
 }
 
-// ownsFor returns the Owns watches that already cover the children among the results of read, whose
-// events come from feed.
+// ownsFor returns the Owns watches that already cover any children in the results of read. feed is
+// the source of the read's events.
 //
 // For a cached read, an Owns watch counts only if it uses the same informers. Another informer
 // could deliver its event before the change is visible to the read.

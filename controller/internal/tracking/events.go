@@ -52,8 +52,8 @@ func (r *run[request]) eventHandler(w *watch[request]) toolscache.ResourceEventH
 // other would never back off (see ownstatus.batch).
 const messageDelay = time.Minute
 
-// delayOwnMessages returns a predicate that intercepts the events of the controller's own status
-// writes. It rejects such an event, and queues the object's readers itself once the batch of writes
+// delayOwnMessages returns a predicate that intercepts events for the controller's own status
+// writes. It rejects them and instead queues the object's readers itself once the batch of writes
 // has ended. All other events pass.
 func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
@@ -82,8 +82,8 @@ type metadataHandler struct {
 func (metadataHandler) ReadsMetadataOnly() bool { return true }
 
 // onlyForItsType returns a predicate that applies f only to objects with the Go type and version of
-// f.Object. Other events pass unfiltered, which is logged once. The user's predicate would not find
-// its fields in them, and might reject them all.
+// f.Object. Other events pass unfiltered (which is logged once), because the user's predicate would
+// not find its fields in them and might reject them all.
 func (f Filter) onlyForItsType(ctx context.Context) predicate.Predicate {
 	var logOnce sync.Once
 	isOtherType := func(obj client.Object) bool {

@@ -25,10 +25,10 @@ import (
 //  2. It performs the read. Because the note came first, no change can slip in between.
 //  3. If a change could still come without an event, it arranges another reconcile.
 //
-// A read is "live" if the API server answers it instead of the cache. Its events come from the
-// cache all the same, so its result can be ahead of them.
+// A read is "live" if the API server serves it instead of the cache. Its events still come from the
+// cache, so its result can be ahead of them.
 //
-// A kind can be without events in three ways:
+// There are three states in which a kind produces no events:
 //
 //   - It is "missing" while it cannot be watched, usually because its CRD is not installed.
 //     noteMissing queues the key when that ends.
@@ -57,7 +57,7 @@ func (s *readSet[request]) ObserveRead(ctx context.Context, read extension.Read,
 	return s.track(ctx, read, do)
 }
 
-// needsTracking reports whether it is up to s to queue the key when the result of read changes.
+// needsTracking reports whether s is responsible for queueing the key when read's result changes.
 func (s *readSet[request]) needsTracking(read extension.Read) bool {
 	if !read.IsList {
 		if read.Key.Name == "" {
@@ -74,7 +74,7 @@ func (s *readSet[request]) needsTracking(read extension.Read) bool {
 	return s.isReconciling()
 }
 
-// track takes the three steps of a tracked read.
+// track performs the three steps described at the top of this file.
 func (s *readSet[request]) track(ctx context.Context, read extension.Read, do func() error) error {
 	w, err := s.subscribe(ctx, read)
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *readSet[request]) track(ctx context.Context, read extension.Read, do fu
 		return explainFailedWatch(read, err)
 	}
 
-	// w delivers no events from the removal of the kind's CRD until a while after its return.
+	// Once the kind's CRD is removed, w delivers no events until some time after it is reinstalled.
 	wasWatching := !w.feed.IsRemoved()
 	if wasWatching {
 		w.markPresent()
@@ -105,10 +105,10 @@ func (s *readSet[request]) track(ctx context.Context, read extension.Read, do fu
 	return err
 }
 
-// subscribe returns the watch for the kind of read, after it has added a note for read to it.
+// subscribe adds a note for read to the watch for its kind, and returns that watch.
 //
-// It leaves a note even if it fails. The reconciler may ignore the error, and must still run again
-// when the kind is installed or access is granted.
+// It leaves a note even on failure, because the reconciler may ignore the error but must still run
+// again when the kind is installed or access is granted.
 func (s *readSet[request]) subscribe(ctx context.Context, read extension.Read) (*watch[request], error) {
 	w, err := s.run.watchFor(ctx, read)
 	if err != nil {
@@ -126,8 +126,8 @@ func (s *readSet[request]) subscribe(ctx context.Context, read extension.Read) (
 	awaitErr := w.subscription.Await(ctx, read.Key.Namespace)
 	s.noteRead(w, read) // also after an error, so that a later event queues the key
 
-	// When the cache stops watching a kind, all keys with notes for it are queued once. The new
-	// note may have come too late for that.
+	// When the cache stops watching a kind, all keys with notes for it are queued once, but the new
+	// note may have been added too late to be included.
 	if w.feed.IsStopped() {
 		s.noteMissing(read)
 	}
@@ -149,11 +149,11 @@ func explainFailedWatch(read extension.Read, err error) error {
 	}
 }
 
-// perform calls do. It calls it again if a NotFound may mean that the whole kind is gone, and not
+// perform calls do, and retries once if a NotFound may mean that the whole kind is gone rather than
 // just the object.
 //
-// The API server gives the same answer in both cases. The client learns of the removal from that
-// response, so its second attempt fails with "no matches for kind".
+// The API server responds the same way in both cases, but the client learns of the removal from
+// that response, so its second attempt fails with "no matches for kind".
 func (w *watch[request]) perform(read extension.Read, do func() error) error {
 	err := do()
 	serverFoundNoObject := read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err)
@@ -179,15 +179,15 @@ func (s *readSet[request]) recheckResult(w *watch[request], read extension.Read)
 
 // recheckIfAhead schedules another reconcile if w has not seen this version of item.
 //
-// Usually the event arrives at once, and its reconcile replaces the scheduled one. But a watch that
-// has to list again sends no event for an object that was created and deleted meanwhile.
+// Usually the event arrives promptly and its reconcile replaces the scheduled one. But a watch that
+// has to relist sends no event for an object that was created and deleted in the meantime.
 func (s *readSet[request]) recheckIfAhead(w *watch[request], item runtime.Object) {
 	obj, ok := item.(client.Object)
 	if !ok {
 		return
 	}
 
-	// The builder's For and Owns decide about the reconciled object and its children.
+	// The builder's For and Owns are responsible for the reconciled object and its children.
 	name := client.ObjectKeyFromObject(obj)
 	declared := s.run.declared
 	if declared.isOwnObject(s.name, w.kind, name) || declared.isChild(w.owns, s.name, obj) {

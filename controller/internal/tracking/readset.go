@@ -22,11 +22,11 @@ import (
 
 // A readSet records what the latest reconcile of a key has read.
 //
-// It holds a "note" for each Get and List. The watch of the kind has the same note in its index,
-// where an event looks up the readers of its object, and queues their keys.
+// It holds a "note" for each Get and List. The same note is stored in the index of the kind's
+// watch, where events look up the readers of their object in order to queue their keys.
 //
-// The set grows while the reconcile runs. It then stays in effect until the key's next reconcile
-// begins, or until the key's "own object", the one that is reconciled, is deleted.
+// The set grows while the reconcile runs, and then remains in effect until the key's next reconcile
+// begins or its "own object" (the one being reconciled) is deleted.
 type readSet[request comparable] struct {
 	run  *run[request] // the state that all keys of the controller share
 	key  request
@@ -39,8 +39,8 @@ type readSet[request comparable] struct {
 	reconcile     *reconcileState            // nil once the reconcile has returned
 }
 
-// reconcileState is the part of a readSet that is freed when the reconcile returns, because a
-// controller keeps a readSet for each of its objects.
+// reconcileState is the part of a readSet that is freed when the reconcile returns. This saves
+// memory, since a controller keeps a readSet for every object.
 type reconcileState struct {
 	hasRead   bool               // at least one read has been noted
 	notedGets map[getTarget]bool // prevents a second note for a repeated Get
@@ -111,9 +111,9 @@ func (s *readSet[request]) noteGet(w *watch[request], name types.NamespacedName)
 	s.notes = append(s.notes, w.notes.addGet(s, name.Namespace, name.Name))
 }
 
-// seemsToGetOwnObject guesses the own object in a controller that has not declared its kind with
-// the builder's For. Such a reconciler usually begins by getting the object with the key's name,
-// whose kind was passed to Watches. The caller must hold run.mu.
+// seemsToGetOwnObject guesses whether read fetches the own object, for a controller that has not
+// declared its kind with For. These reconcilers usually begin by getting the object named by the
+// key, whose kind was passed to Watches. The caller must hold run.mu.
 func (s *readSet[request]) seemsToGetOwnObject(read extension.Read) bool {
 	declared := s.run.declared
 	if declared.For != nil || s.reconcile.hasRead {
@@ -136,8 +136,8 @@ func (s *readSet[request]) ownObjectIsGone() bool {
 	return known && version == ""
 }
 
-// A watcher tells package keep, during one reconcile, whether the controller will notice the
-// changes of a child. Unlike a watch, it receives no events. It implements reads.Watcher.
+// A watcher implements reads.Watcher for one reconcile, telling package keep whether the controller
+// will notice changes to a child. Unlike a watch, it receives no events.
 type watcher[request comparable] struct {
 	readSet       *readSet[request]
 	controllerCtx context.Context // carries the controller's Watcher, which knows the other sources

@@ -29,8 +29,8 @@ type run[request comparable] struct {
 	done     chan struct{} // closed when all handlers have been removed
 	sawRead  atomic.Bool   // a read was observed, or the lack of one has been logged
 
-	// subscribeMu is held while a handler is added or removed. It is separate from mu because that
-	// can block on the informer, and event handlers need mu in the meantime.
+	// subscribeMu is held while a handler is added or removed. It is separate from mu because those
+	// operations can block on the informer while event handlers need mu.
 	subscribeMu sync.Mutex
 
 	mu      sync.Mutex // also guards all readers and indexes
@@ -52,7 +52,7 @@ type watch[request comparable] struct {
 	wasRemoved   atomic.Bool // used only by pollRemoval and markPresent
 }
 
-// WaitForSync implements source.Run. Nothing is watched before the first read.
+// WaitForSync implements source.Run. It returns immediately, since watches start only with a read.
 func (r *run[request]) WaitForSync(context.Context) error { return nil }
 
 // Done implements source.Run.
@@ -64,7 +64,7 @@ func (r *run[request]) begin(key request) *readSet[request] {
 	next := &readSet[request]{run: r, key: key, reconcile: &reconcileState{}}
 	next.name, _ = embedded.Find[types.NamespacedName](key)
 	if r.declared.For != nil {
-		// After an error, the feed stays nil and the key's object never counts as deleted.
+		// On error, the feed stays nil and the key's object is never considered deleted.
 		next.ownObjectFeed, _ = r.cache.FeedOf(r.ctx, extension.Read{Into: r.declared.For})
 	}
 
@@ -94,7 +94,7 @@ func (r *run[request]) end(rd *readSet[request]) {
 	}
 }
 
-// drop removes a readSet with its notes. The caller holds mu.
+// drop removes a readSet and its notes. The caller must hold mu.
 func (r *run[request]) drop(old *readSet[request]) {
 	for _, n := range old.notes {
 		n.remove()

@@ -21,7 +21,7 @@ import (
 // sourceName identifies the tracker in logs and in the causes of a reconcile.
 const sourceName = "tracked reads"
 
-// A Tracker is a source that queues a key when an object that its last reconcile has read changes.
+// A Tracker is a source that queues a key whenever an object read by its last reconcile changes.
 type Tracker[request comparable] struct {
 	cache    cache.Cache
 	declared Declared

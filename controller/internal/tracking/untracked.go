@@ -17,8 +17,8 @@ import (
 var _ reads.Tracker = watcher[string]{}
 
 // ChildIsUntracked implements reads.Tracker. It is called when a child is applied with a client
-// whose reads cannot be tracked. Unless Owns or Watches covers the kind, it warns that changes to
-// such children go unnoticed. The warning is logged only once for each controller.
+// whose reads cannot be tracked. Unless Owns or Watches covers the kind, it warns, once per
+// controller, that changes to these children will go unnoticed.
 func (w watcher[request]) ChildIsUntracked(ctx context.Context, kind schema.GroupKind) {
 	loops, declared := applied.From(ctx).Loops, w.readSet.run.declared
 	isOwned := slices.ContainsFunc(declared.Owns, func(own Owned) bool { return declared.hasKind(own.Object, kind) })

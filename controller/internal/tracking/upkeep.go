@@ -35,8 +35,8 @@ type missingKey struct {
 	live bool
 }
 
-// A missingKind holds the readers that wait until a kind can be watched, which usually means until
-// its CRD is installed.
+// A missingKind holds the readers that are waiting for a kind to become watchable, which usually
+// means waiting for its CRD to be installed.
 type missingKind[request comparable] struct {
 	read  extension.Read // a read of the kind, with which retryMissing tries again
 	notes index[*readSet[request]]
@@ -53,7 +53,7 @@ func (s *readSet[request]) noteMissing(read extension.Read) {
 
 	m := s.run.missing[key]
 	if m == nil {
-		// The read is kept, so replace the caller's object with an empty one of the same type.
+		// The read outlives this call, so replace the caller's object with an empty one of the same type.
 		blank := reflect.New(key.into.Elem()).Interface().(runtime.Object)
 		if apiutil.FormOf(blank) != apiutil.Typed {
 			blank.GetObjectKind().SetGroupVersionKind(read.Into.GetObjectKind().GroupVersionKind())
@@ -139,16 +139,16 @@ func (r *run[request]) noticeRemovals() {
 	}
 }
 
-// pollRemoval records whether the kind of w is removed now, and reports whether it has been removed
-// since it was last seen to be present.
+// pollRemoval records whether w's kind is currently removed, and reports whether the removal is new
+// since the kind was last seen.
 func (w *watch[request]) pollRemoval() bool {
 	removed := w.feed.IsRemoved()
 	wasRemoved := w.wasRemoved.Swap(removed)
 	return removed && !wasRemoved
 }
 
-// markPresent records that a read has seen the kind of w installed. Without this, pollRemoval would
-// miss a CRD that returns and is removed again between two polls.
+// markPresent records that a read found w's kind installed. Without it, pollRemoval would miss a
+// CRD that is reinstalled and removed again between two polls.
 func (w *watch[request]) markPresent() { w.wasRemoved.Store(false) }
 
 // wake queues all readers in notes. It calls forget and collects the readers in one critical

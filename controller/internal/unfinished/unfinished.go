@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// State is how the last reconcile of an object ended. It is the value of a metric's label.
+// State describes how an object's last reconcile ended. It is used as a metric label value.
 type State string
 
 // The states. Finished objects are not counted.
@@ -27,7 +27,7 @@ const (
 // Key is the context key of a reconcile's *Note.
 type Key struct{}
 
-// A Note carries what a reconcile tells the controller about its object in addition to its result.
+// A Note carries information from a reconcile to the controller that its result cannot express.
 type Note struct {
 	condition atomic.Pointer[string]
 
@@ -63,14 +63,14 @@ func RetryWithin(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// RetryLimit returns the shortest limit that RetryWithin was given, or zero.
+// RetryLimit returns the shortest limit passed to RetryWithin, or zero.
 func (n *Note) RetryLimit() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.retryWithin
 }
 
-// Refine adjusts s, the state derived from a reconcile's result, by the noted condition.
+// Refine adjusts s, the state derived from a reconcile's result, to reflect the noted condition.
 func (n *Note) Refine(s State) State {
 	switch condition := n.condition.Load(); {
 	case condition != nil && *condition == "Stalled":
@@ -90,7 +90,7 @@ type Set[K comparable] struct {
 	states map[K]State
 }
 
-// NewSet returns an empty set. gauges has the labels controller and state.
+// NewSet returns an empty set. gauges must have the labels controller and state.
 func NewSet[K comparable](gauges *prometheus.GaugeVec, controller string) *Set[K] {
 	s := &Set[K]{gauges: map[State]prometheus.Gauge{}, states: map[K]State{}}
 	for _, state := range []State{Waiting, Stalled, Failing} {
