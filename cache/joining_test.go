@@ -224,3 +224,25 @@ func TestNamespaceThatGetsNoInformerIsReported(t *testing.T) {
 		expect.Equal(t, "reports in the log", reports, 1)
 	})
 }
+
+// The same holds if the namespace's event arrives while the read is waiting for it.
+func TestNamespaceThatGetsNoInformerDuringAReadIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := withCustomInformer(func(informer sharedInformer, obj runtime.Object) sharedInformer {
+			if apiutil.FormOf(obj) == apiutil.Typed { // all but the cache's own watch of Namespaces
+				return nil
+			}
+			return informer
+		})
+		opts.NamespaceSelector = selector("managed")
+		r := start(t, opts)
+		r.informer(&corev1.ConfigMap{})
+		r.server.Hold("namespaces")
+		r.mustCreate(managedNamespace("a"))
+		time.AfterFunc(eventWait/2, func() { r.server.Release("namespaces") })
+
+		err := r.tryList()
+
+		r.wantErrors("NewInformer", err)
+	})
+}

@@ -121,3 +121,16 @@ func TestOverlappingReadsStayWithinTheLimit(t *testing.T) {
 	readAndExpectKept(t, reads, fromEighthRead, objectOfSize(t, 3*mib))
 	readAndExpectKept(t, reads, never, deleted, overBudget)
 }
+
+// A search keeps nothing of an object that cannot be decoded. Its caller then gets the error when
+// it decodes the object itself.
+func TestSearchKeepsOnlyWhatCanBeDecoded(t *testing.T) {
+	var reads Reads
+	good, broken := objectOfSize(t, tinySize), objectOfSize(t, tinySize)
+	broken.Kind = nil
+
+	expect.Equal(t, "the first search keeps the good object", reads.ToSearch(good) != nil, false)
+	expect.Equal(t, "the first search keeps the broken object", reads.ToSearch(broken) != nil, false)
+	expect.Equal(t, "the second search keeps the good object", reads.ToSearch(good) != nil, true)
+	expect.Equal(t, "the second search keeps the broken object", reads.ToSearch(broken) != nil, false)
+}

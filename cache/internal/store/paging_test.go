@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
@@ -54,6 +55,19 @@ func TestEachCursorFollowsChanges(t *testing.T) {
 		rest := must(f.readPage(&opts))
 		expect.Equal(t, "objects from n0/04 on", len(rest), storedObjects-4)
 	}
+}
+
+// A cursor needs an index that tells it of changes. Without one, each page scans the store.
+func TestPagesNeedNoCursor(t *testing.T) {
+	f, _ := newPopulatedFixture()
+	noValues := func(any) ([]string, error) { return nil, nil }
+	expect.ErrorIs(t, "taking the name of the index", f.indexer.AddIndexers(toolscache.Indexers{cursorIndex: noValues}), nil)
+	opts := f.secondPageOptions("")
+
+	expect.Equal(t, "second page", must(f.readPage(&opts)), []string{"n0/02", "n0/03"})
+	f.put(configMap("n0/03a", ""))
+	expect.Equal(t, "third page", must(f.readPage(&opts)), []string{"n0/03a", "n0/04"})
+	expect.Equal(t, "the page used a cursor", f.lastPageUsedCursor(), false)
 }
 
 // A cursor fetches objects one by one, so the store may change in the middle of a page. Find must
