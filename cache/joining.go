@@ -29,32 +29,55 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	}
 
 	informers, err := k.informersToRead(ctx, namespace)
-	readsAllSelected := err == nil && namespace == AllNamespaces
-	mayLackNamespace := errors.Is(err, errNotSelected) || readsAllSelected
-	if !mayLackNamespace {
-		return informers, err
+	if errors.Is(err, errNotSelected) {
+		return k.informersAfterOwnWrites(ctx, namespace) // an own write may have selected it
+	}
+	if err != nil {
+		return nil, err
+	}
+	if namespace == AllNamespaces {
+		return k.informersAfterOwnWrites(ctx, namespace) // an own write may have selected one more
+	}
+	return informers, nil
+}
+
+// informersAfterOwnWrites waits briefly for the events of the own writes to Namespaces. It then
+// returns the informers for namespace, including a temporary one for each namespace that is still
+// joining.
+func (k *kind) informersAfterOwnWrites(ctx context.Context, namespace string) ([]*informer, error) {
+	selected, err := k.selectedWithOwnWrites(ctx, namespace)
+	if err != nil {
+		return nil, fmt.Errorf("list namespaces matching NamespaceSelector: %w", err)
 	}
 
-	// This waits for the events of the own writes. They usually arrive, so look up the informers
-	// again afterwards.
-	selected, selectedErr := k.selectedWithOwnWrites(ctx, namespace)
-	if selectedErr != nil {
-		return nil, fmt.Errorf("list namespaces matching NamespaceSelector: %w", selectedErr)
-	}
-	informers, err = k.informersToRead(ctx, namespace)
-	if err != nil && !errors.Is(err, errNotSelected) {
+	// The events have usually arrived during that call, so there may be new informers.
+	permanent, err := k.informersToRead(ctx, namespace)
+	notSelected := errors.Is(err, errNotSelected)
+	if err != nil && !notSelected {
 		return nil, err
 	}
 
-	// A selected namespace that still has no informer is joining.
+	joining := withoutInformer(selected, permanent)
+	if len(joining) == 0 {
+		if notSelected {
+			return nil, err // the own writes have not selected the namespace either
+		}
+		return permanent, nil
+	}
+
+	temporary, err := k.joiningInformers(joining)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(permanent, temporary), nil
+}
+
+// withoutInformer returns the namespaces that none of the informers caches. It reuses the map.
+func withoutInformer(namespaces map[string]bool, informers []*informer) map[string]bool {
 	for _, i := range informers {
-		delete(selected, i.scope.Namespace)
+		delete(namespaces, i.scope.Namespace)
 	}
-	if len(selected) == 0 {
-		return informers, err
-	}
-	joining, err := k.joiningInformers(selected)
-	return slices.Concat(informers, joining), err
+	return namespaces
 }
 
 // selectedWithOwnWrites returns the namespaces in the kind's shard that match NamespaceSelector
