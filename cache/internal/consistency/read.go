@@ -23,6 +23,8 @@ type consistentRead struct {
 	pending   ownwrites.Pending   // the facts that the result must agree with
 }
 
+func (r *consistentRead) isGet() bool { return r.query == nil }
+
 // A readResult is the outcome of a read, or of one attempt at it.
 type readResult struct {
 	found []store.Item
@@ -72,95 +74,68 @@ func (r *consistentRead) wait(ctx context.Context, changed <-chan struct{}, behi
 // try attempts the read on the store, and then on the results of recent live reads. If none of them
 // is new enough, it returns the facts that the store lacks.
 func (r *consistentRead) try() readResult {
-	result := r.tryIn(nil)
+	result := r.tryIn(storeSnapshot{r.reader})
 	if result.done() {
 		return result
 	}
 
-	for _, list := range r.reader.writes.RecentLiveReads(r.selection) {
-		if listResult := r.tryIn(list); listResult.done() {
-			return listResult
+	for _, liveRead := range r.reader.writes.RecentLiveReads(r.selection) {
+		liveResult := r.tryIn(liveSnapshot{result: liveRead, store: r.reader.store})
+		if liveResult.done() {
+			return liveResult
 		}
 	}
 	return result
 }
 
 // tryIn is like findIn, but returns the objects only if they agree with the pending facts.
-func (r *consistentRead) tryIn(list *ownwrites.Fact) readResult {
-	s := &snapshot{read: r, list: list}
-	if behind := r.pending.TryRead(s); len(behind) > 0 {
+func (r *consistentRead) tryIn(s snapshot) readResult {
+	check := r.pending.Check(s)
+
+	// Look for missing objects first, because that needs no read.
+	if behind := check.Missing(r.maySelect); len(behind) > 0 {
 		return readResult{behind: behind}
 	}
-	return s.result // set by s.Read, which TryRead has called
+
+	found, err := r.findIn(s)
+	if behind := check.Outdated(objectsByKey(found)); len(behind) > 0 {
+		return readResult{behind: behind}
+	}
+	return readResult{found: found, err: err}
 }
 
-// findIn performs the read on list, the result of a live read, or on the store if list is nil.
-func (r *consistentRead) findIn(list *ownwrites.Fact) ([]store.Item, error) {
-	switch {
-	case r.query == nil:
-		if obj := r.getIn(list, r.selection.Key()); obj != nil {
-			return []store.Item{{Key: r.selection.Key(), Object: obj}}, nil
-		}
+// findIn performs the read on a snapshot, without checking whether that is new enough.
+func (r *consistentRead) findIn(s snapshot) ([]store.Item, error) {
+	if !r.isGet() {
+		return s.Find(r.query)
+	}
+
+	key := r.selection.Key()
+	obj := s.Get(key)
+	if obj == nil {
 		return nil, nil
-	case list == nil:
-		return r.reader.store.Find(r.query)
 	}
-
-	objects := make([]any, 0, len(list.Objects))
-	for _, obj := range list.Objects {
-		objects = append(objects, obj)
-	}
-	return r.reader.store.Filter(objects, r.query)
+	return []store.Item{{Key: key, Object: obj}}, nil
 }
 
-// getIn returns the object with the given key from list, or from the store if list is nil. It
-// returns nil if there is no such object.
-func (r *consistentRead) getIn(list *ownwrites.Fact, key string) metav1.Object {
-	if list == nil {
-		return r.reader.stored(key)
-	}
-	obj, _ := list.Objects[key].(metav1.Object)
-	return obj
-}
-
-// snapshot implements ownwrites.Snapshot for one attempt of a read.
-type snapshot struct {
-	read   *consistentRead
-	list   *ownwrites.Fact // nil for the store
-	result readResult
-}
-
-func (s *snapshot) Version() string {
-	if s.list == nil {
-		return s.read.reader.source.Version()
-	}
-	return s.list.Version()
-}
-
-func (s *snapshot) Get(key string) metav1.Object { return s.read.getIn(s.list, key) }
-
-// Read performs the read, and also saves the outcome in s.result.
-func (s *snapshot) Read() map[string]metav1.Object {
-	s.result.found, s.result.err = s.read.findIn(s.list)
-
-	objects := make(map[string]metav1.Object, len(s.result.found))
-	for _, it := range s.result.found {
-		if obj, ok := it.Object.(metav1.Object); ok {
-			objects[it.Key] = obj
+func objectsByKey(items []store.Item) map[string]metav1.Object {
+	objects := make(map[string]metav1.Object, len(items))
+	for _, item := range items {
+		if obj, ok := item.Object.(metav1.Object); ok {
+			objects[item.Key] = obj
 		}
 	}
 	return objects
 }
 
-// MaySelect reports whether the List may return obj, which comes from a write or from a live read.
-// If too little is known about obj to rule that out, MaySelect returns true.
-func (s *snapshot) MaySelect(key string, obj ownwrites.Object) bool {
-	query := s.read.query
+// maySelect reports whether the List may return obj, which comes from a write or from a live read.
+// If too little is known about obj to rule that out, maySelect returns true.
+func (r *consistentRead) maySelect(key string, obj ownwrites.Object) bool {
 	stored, _ := obj.(metav1.Object)
 	if written, ok := obj.(*writtenObject); ok {
 		// The labels often settle the question, which saves decoding the write's response.
 		if written.labels != nil {
-			if selected, certain := query.MaySelect(key, written.labels); certain {
+			if selected, certain := r.query.MaySelect(key, written.labels); certain {
 				return selected
 			}
 		}
@@ -172,6 +147,6 @@ func (s *snapshot) MaySelect(key string, obj ownwrites.Object) bool {
 	if stored == nil {
 		return true
 	}
-	found, err := s.read.reader.store.Filter([]any{stored}, query)
+	found, err := r.reader.store.Filter([]any{stored}, r.query)
 	return err != nil || len(found) > 0
 }

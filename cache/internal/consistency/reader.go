@@ -82,7 +82,7 @@ func (r *Reader) Read(ctx context.Context, req Request) ([]store.Item, error) {
 	read := r.newRead(req)
 	read.pending = r.writes.Pending(read.selection)
 	if read.pending.IsEmpty() {
-		return read.findIn(nil) // the store is new enough
+		return read.findIn(storeSnapshot{r}) // the store is new enough
 	}
 
 	// Take the channel before the first attempt, so that no event in between is missed.
@@ -107,7 +107,7 @@ func (r *Reader) ReadServer(ctx context.Context, req Request) ([]store.Item, err
 	_, err := r.list(ctx, read.selection, r.source.Version(), objects)
 	switch {
 	case err == nil:
-		return read.findIn(&ownwrites.Fact{Objects: objects})
+		return read.findIn(liveSnapshot{result: &ownwrites.Fact{Objects: objects}, store: r.store})
 	case apierrors.IsNotFound(err):
 		// The kind is gone. Return the error that the RESTMapper gives for a kind that was never
 		// installed.
@@ -125,7 +125,7 @@ func (r *Reader) Current(key types.NamespacedName) any {
 
 	read := r.newRead(Request{Key: key})
 	read.pending = r.writes.Pending(read.selection)
-	if found := read.tryIn(nil).found; len(found) > 0 {
+	if found := read.tryIn(storeSnapshot{r}).found; len(found) > 0 {
 		return found[0].Object
 	}
 	return nil

@@ -87,7 +87,23 @@ func (l *testLedger) liveRead(s ownwrites.Selection, version string, found objec
 	return l.RecordLiveRead(found, version, l.Pending(s))
 }
 
-// snapshot is a state of the store with at most one object, a/x. It implements ownwrites.Snapshot.
+// A readableSnapshot is a snapshot together with the read that a test performs on it.
+type readableSnapshot interface {
+	ownwrites.Snapshot
+	MaySelect(key string, obj ownwrites.Object) bool
+	Read() map[string]metav1.Object
+}
+
+// tryRead takes the steps of a Check, and returns the facts that block the read.
+func tryRead(pending ownwrites.Pending, s readableSnapshot) (behind []*ownwrites.Fact) {
+	check := pending.Check(s)
+	if behind := check.Missing(s.MaySelect); len(behind) > 0 {
+		return behind
+	}
+	return check.Outdated(s.Read())
+}
+
+// snapshot is a state of the store with at most one object, a/x. It implements readableSnapshot.
 type snapshot struct {
 	version string
 	x       metav1.Object
@@ -143,8 +159,8 @@ func TestSnapshotIsBehindOnlyIfItDisagrees(t *testing.T) {
 
 			ledger.RecordWrite(tc.fact, noVersion, ownwrites.Pending{})
 
-			expect.Equal(t, "facts that block a Get", len(ledger.Pending(selectX).TryRead(store)), tc.wantBehind)
-			expect.Equal(t, "facts that block a List", len(ledger.Pending(everything).TryRead(store)), tc.wantBehind)
+			expect.Equal(t, "facts that block a Get", len(tryRead(ledger.Pending(selectX), store)), tc.wantBehind)
+			expect.Equal(t, "facts that block a List", len(tryRead(ledger.Pending(everything), store)), tc.wantBehind)
 		})
 	}
 }
@@ -230,11 +246,11 @@ func TestWaitingReadFollowsReplacedFacts(t *testing.T) {
 	latest := ledger.liveRead(everything, "8", onlyXAt("8"))
 
 	expect.Equal(t, "facts", ledger.Len(), 1)
-	behind := waitingRead.TryRead(snapshot{version: "4"})
+	behind := tryRead(waitingRead, snapshot{version: "4"})
 	if want := []*ownwrites.Fact{latest}; !slices.Equal(behind, want) {
 		t.Errorf("a store without the writes is behind %v, want only the latest read %v", behind, want)
 	}
-	behind = waitingRead.TryRead(snapshot{version: "6", x: xAt("5")})
+	behind = tryRead(waitingRead, snapshot{version: "6", x: xAt("5")})
 	expect.Equal(t, "facts ahead of a store with the writes", len(behind), 0)
 }
 
@@ -351,7 +367,7 @@ func TestResetLeavesOneUnknownFact(t *testing.T) {
 
 	expect.Equal(t, "facts", ledger.Len(), 1)
 	unrelatedRead := ledger.Pending(ownwrites.One("b", "z"))
-	expect.Equal(t, "facts that block any read", len(unrelatedRead.TryRead(snapshot{version: "9"})), 1)
+	expect.Equal(t, "facts that block any read", len(tryRead(unrelatedRead, snapshot{version: "9"})), 1)
 }
 
 func TestEveryWaitingReadIsWoken(t *testing.T) {

@@ -186,7 +186,7 @@ func (s *simulation) beginRead(selection ownwrites.Selection) {
 	minVersions := maps.Clone(s.minVersions)
 	s.schedule(func() {
 		store := s.viewAt(s.storeVersion, selection)
-		if len(pending.TryRead(store)) == 0 {
+		if len(tryRead(pending, store)) == 0 {
 			s.checkRead(store, minVersions, fromStore)
 			return
 		}
@@ -195,7 +195,7 @@ func (s *simulation) beginRead(selection ownwrites.Selection) {
 			version, _ := strconv.Atoi(list.Version()) // always a number here
 			listed := s.viewAt(version, list.Selection).Read()
 			earlier := view{version: version, objects: listed, selection: selection}
-			if len(pending.TryRead(earlier)) == 0 {
+			if len(tryRead(pending, earlier)) == 0 {
 				s.checkRead(earlier, minVersions, fromEarlierList)
 				return
 			}
@@ -262,7 +262,7 @@ func (s *simulation) catchUpAndCheck() {
 	pending.LearnVersion(strconv.Itoa(s.storeVersion))
 	s.ledger.Prune()
 
-	if behind := pending.TryRead(s.viewAt(s.storeVersion, everything)); len(behind) > 0 {
+	if behind := tryRead(pending, s.viewAt(s.storeVersion, everything)); len(behind) > 0 {
 		s.fatalf("an up-to-date store is behind %d facts, want 0", len(behind))
 	}
 	if s.ledger.Len() > 0 {
@@ -271,7 +271,7 @@ func (s *simulation) catchUpAndCheck() {
 }
 
 // view is a state of the server as a read of one selection sees it. It implements
-// ownwrites.Snapshot.
+// readableSnapshot.
 type view struct {
 	version   int
 	objects   serverState

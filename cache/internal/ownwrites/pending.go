@@ -16,8 +16,8 @@ import (
 // A snapshot that has reached a fact's version confirms the fact. An older snapshot will do too,
 // unless the difference would show in the result. It can show in two ways:
 //
-//   - The result lacks an object that was created or updated.
-//   - The result has an object that has since been updated or deleted.
+//   - The result lacks an object that was created or updated (Check.Missing).
+//   - The result has an object that has since been updated or deleted (Check.Outdated).
 //
 // Both checks use Fact.agrees, which compares one object. A snapshot agrees with a fact if it has
 // the object at the version that the fact names, or lacks an object that the fact says is absent.
@@ -39,12 +39,6 @@ type Snapshot interface {
 	Version() string
 	// Get returns the object under a key, or nil.
 	Get(key string) metav1.Object
-	// Read performs the read, and returns its objects by key. The snapshot also keeps the result
-	// for the caller of [Pending.TryRead].
-	Read() map[string]metav1.Object
-	// MaySelect reports whether the read may return obj, an object of a fact. If in doubt, it
-	// returns true.
-	MaySelect(key string, obj Object) bool
 }
 
 // addRelevant adds those of the facts that concern p's selection.
@@ -62,76 +56,82 @@ func (p *Pending) addRelevant(facts []*Fact) {
 // IsEmpty reports whether there are no facts, so that the store is good enough.
 func (p Pending) IsEmpty() bool { return len(p.facts) == 0 }
 
-// TryRead attempts the read on a snapshot, and returns the facts that block it:
-//
-//   - If there are none, the read has succeeded. TryRead has called [Snapshot.Read] exactly once,
-//     and the caller takes the result from the snapshot, which has kept it.
-//   - Otherwise the snapshot is too old. More facts than the returned ones may block the read.
-func (p Pending) TryRead(s Snapshot) (behind []*Fact) {
-	// The store may move on during this call. Since the version is taken first, every object that
-	// is read later is at least that new.
+// A Check decides whether one snapshot is good enough for one read. Call Missing, then perform the
+// read on the snapshot, and pass its result to Outdated. The result is valid only if neither method
+// returns a fact. Otherwise the snapshot is too old, and further facts may block the read besides
+// the returned ones.
+type Check struct {
+	selection   Selection
+	snapshot    Snapshot
+	version     string  // of the snapshot, when the check began
+	unconfirmed []*Fact // the facts that this version has not reached
+}
+
+// Check begins to check a snapshot against the facts. It must be called before the read, because the
+// store keeps changing: only an object that is read later is sure to be as new as the checked version.
+func (p Pending) Check(s Snapshot) Check {
 	version := s.Version()
-	unconfirmed := p.factsToCheck(version)
-
-	// Look for missing objects first, because that needs no read.
-	for _, f := range unconfirmed {
-		if p.mayMissObjectOf(f, s, version) {
-			behind = append(behind, f)
-		}
-	}
-	if len(behind) > 0 {
-		return behind
-	}
-
-	// An outdated object matters only if the read returns it. A large cleanup leaves thousands of
-	// facts, so compare them with the result, which is usually small, instead of with the snapshot.
-	result := s.Read()
-	return slices.DeleteFunc(unconfirmed, func(f *Fact) bool { return f.allowsResult(result, version) })
+	return Check{selection: p.selection, snapshot: s, version: version, unconfirmed: p.factsToCheck(version)}
 }
 
 // factsToCheck returns the facts that a snapshot of the given version has not reached. If a read
 // from the API server has replaced a fact in the meantime, its result takes that fact's place.
 func (p Pending) factsToCheck(version string) []*Fact {
 	var unconfirmed []*Fact
+
+	// One live read can replace several facts, but must be returned only once.
+	seenReplacements := map[*Fact]bool{}
 	for _, original := range p.facts {
 		current := original.unconfirmedAt(version) // original, its replacement, or nil if confirmed
-		if current != nil && !isCollected(current, unconfirmed) {
-			unconfirmed = append(unconfirmed, current)
+		if current == nil || seenReplacements[current] {
+			continue
 		}
+		if current != original {
+			seenReplacements[current] = true
+		}
+		unconfirmed = append(unconfirmed, current)
 	}
 	return unconfirmed
 }
 
-// isCollected reports whether f is in collected. A fact comes up more than once if it is the result
-// of a read from the API server that has replaced several facts.
-//
-// There can be thousands of facts, so it avoids a search where it can. Ledger.Pending adds the
-// facts about one object in a row. A repeated fact about a single object is therefore the last one.
-func isCollected(f *Fact, collected []*Fact) bool {
-	if len(collected) > 0 && collected[len(collected)-1] == f {
-		return true
+// Missing returns the facts with an object that the read may have to return, but that the snapshot
+// lacks. maySelect reports whether the read may return an object of a fact, and must return true if
+// it is in doubt.
+func (c Check) Missing(maySelect func(key string, obj Object) bool) (behind []*Fact) {
+	for _, f := range c.unconfirmed {
+		if c.mayMissObjectOf(f, maySelect) {
+			behind = append(behind, f)
+		}
 	}
-	return !f.IsSingle() && slices.Contains(collected, f)
+	return behind
 }
 
 // mayMissObjectOf reports whether the snapshot lacks an object of f that the read may have to return.
-func (p Pending) mayMissObjectOf(f *Fact, s Snapshot, version string) bool {
+func (c Check) mayMissObjectOf(f *Fact, maySelect func(key string, obj Object) bool) bool {
 	if !f.IsKnown() {
 		return true // the write may have done anything
 	}
 
-	if p.selection.IsSingle() {
-		key := p.selection.key
-		return f.Objects[key] != nil && !f.agrees(key, s.Get(key), version)
+	if c.selection.IsSingle() {
+		key := c.selection.key
+		return f.Objects[key] != nil && !f.agrees(key, c.snapshot.Get(key), c.version)
 	}
 
 	for key, obj := range f.Objects {
-		differs := !f.agrees(key, s.Get(key), version)
-		if differs && s.MaySelect(key, obj) {
+		differs := !f.agrees(key, c.snapshot.Get(key), c.version)
+		if differs && maySelect(key, obj) {
 			return true
 		}
 	}
 	return false
+}
+
+// Outdated returns the facts that disagree with result, which holds the read's objects by key. It
+// reuses the memory of the check, so the check must not be used afterwards.
+func (c Check) Outdated(result map[string]metav1.Object) (behind []*Fact) {
+	// An outdated object matters only if the read returns it. A large cleanup leaves thousands of
+	// facts, so compare them with the result, which is usually small, instead of with the snapshot.
+	return slices.DeleteFunc(c.unconfirmed, func(f *Fact) bool { return f.allowsResult(result, c.version) })
 }
 
 // allowsResult reports whether every object in result agrees with f. version is that of the
