@@ -25,6 +25,9 @@ import (
 // minTextSize is the size from which decoding an object's text costs much more than copying it.
 const minTextSize = 4 << 10
 
+// notCharged is the cost of an object that is kept for a lister, to which no budget applies.
+const notCharged = 0
+
 // A List keeps the text that one call of List returns. All Lists together keep no more than the
 // largest of them has returned, because the program has already needed that much memory.
 //
@@ -45,7 +48,8 @@ func (l *List) Add(o *packed.Object, item runtime.Object) {
 
 	size := o.Size()
 	l.textBytes += size
-	if _, worthKeeping := l.reads.countListed(o, size, l.textBytes); !worthKeeping {
+	worthKeeping := l.reads.noteListed(o, size, l.textBytes)
+	if !worthKeeping {
 		return
 	}
 
@@ -58,23 +62,40 @@ func (l *List) Add(o *packed.Object, item runtime.Object) {
 // ToSearch returns the decoded form of o for the search of a lister. Callers share the result, and
 // no budget applies. It returns nil if o is not worth keeping, and the caller then decodes o itself.
 func (r *Reads) ToSearch(o *packed.Object) runtime.Object {
-	obj, worthKeeping := r.countListed(o, 0, 0)
+	kept, worthKeeping := r.noteSearched(o)
+	if kept != nil {
+		return kept
+	}
 	if !worthKeeping {
-		return obj
+		return nil
 	}
 
 	obj, _, err := o.Decoded()
 	if err != nil {
 		return nil // the caller gets the same error when it decodes o
 	}
-	r.keepListed(o, obj, 0)
+	r.keepListed(o, obj, notCharged)
 	return obj
 }
 
-// countListed records that o is listed by a call that has returned textBytes of text so far. It
-// returns the decoded object if one is kept. Otherwise, worthKeeping reports whether o was listed
-// before, and its cost fits into textBudget.
-func (r *Reads) countListed(o *packed.Object, cost, textBytes int) (kept runtime.Object, worthKeeping bool) {
+// noteListed records that a List has returned o, which has the given size. textBytes is how much text
+// that List has returned so far. noteListed reports whether the caller should keep o.
+func (r *Reads) noteListed(o *packed.Object, size, textBytes int) (worthKeeping bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.stopped {
+		return false
+	}
+
+	r.textBudget = max(r.textBudget, textBytes)
+	before := r.markListed(o)
+	return r.mayKeepListed(before, size)
+}
+
+// noteSearched records that a lister has searched o. It returns the decoded object if one is kept.
+// Otherwise, worthKeeping reports whether the caller should decode o and keep it.
+func (r *Reads) noteSearched(o *packed.Object) (kept runtime.Object, worthKeeping bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -82,18 +103,23 @@ func (r *Reads) countListed(o *packed.Object, cost, textBytes int) (kept runtime
 		return nil, false
 	}
 
-	r.textBudget = max(r.textBudget, textBytes)
-	u := r.objects[o]
-	worthKeeping = r.mayKeepListed(u, cost)
-	if !u.listed {
-		u.listed = true
-		r.set(o, u)
-	}
-	return u.decoded, worthKeeping
+	before := r.markListed(o)
+	return before.decoded, r.mayKeepListed(before, notCharged)
 }
 
-// keepListed stores obj as the decoded form of o. The lock was released after countListed, so
-// keepListed checks the conditions again.
+// markListed marks o as listed, and returns what was known of it before. The caller must hold mu.
+func (r *Reads) markListed(o *packed.Object) (before use) {
+	before = r.objects[o]
+	if !before.listed {
+		after := before
+		after.listed = true
+		r.set(o, after)
+	}
+	return before
+}
+
+// keepListed stores obj as the decoded form of o, and charges cost to textBudget. It checks the
+// conditions again, because the lock was released after noteListed or noteSearched.
 func (r *Reads) keepListed(o *packed.Object, obj runtime.Object, cost int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +134,7 @@ func (r *Reads) keepListed(o *packed.Object, obj runtime.Object, cost int) {
 // mayKeepListed reports whether an object has been listed, is not kept yet, and fits into
 // textBudget. The caller must hold mu.
 func (r *Reads) mayKeepListed(u use, cost int) bool {
-	fits := cost == 0 || r.textSpent+cost <= r.textBudget
+	fits := cost == notCharged || r.textSpent+cost <= r.textBudget
 	return u.listed && u.decoded == nil && fits
 }
 
