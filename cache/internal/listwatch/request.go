@@ -22,6 +22,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/cache/packed"
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // A requester builds the list and watch requests of one informer, and decodes the lists.
@@ -79,9 +80,9 @@ func newRequester(
 	}
 
 	objectFormat := r.chooseFormat(example)
-	r.onlyMetadata = objectFormat == metadataFormat
-	r.onlyJSON = r.needsJSON(example)
-	if objectFormat == packedFormat {
+	r.onlyMetadata = objectFormat.form == apiutil.Metadata
+	r.onlyJSON = objectFormat.encoding == onlyJSON
+	if objectFormat.packed {
 		r.packedKind = &packed.Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example)}
 		r.newItem = func() runtime.Object { return &packed.Object{} }
 	} else {
