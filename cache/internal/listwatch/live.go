@@ -39,7 +39,7 @@ const (
 func (s *Source) List(
 	ctx context.Context, selection ownwrites.Selection, seenVersion string, objects map[string]ownwrites.Object,
 ) (version string, err error) {
-	checkRestore := s.expectVersion(seenVersion)
+	check := s.beginRestoreCheck(seenVersion)
 
 	opts := metav1.ListOptions{Limit: livePageSize}
 	if selection.Name != "" {
@@ -57,7 +57,7 @@ func (s *Source) List(
 
 		opts.Continue = page.Continue
 		if opts.Continue == "" {
-			checkRestore(page.ResourceVersion)
+			check.finish(page.ResourceVersion)
 			return page.ResourceVersion, nil
 		}
 	}

@@ -32,15 +32,24 @@ type restoreState struct {
 	// against a response of the server.
 	suspicions, cleared int
 
-	// mustList is true, and noticed is closed, from when a restore is noticed until the reflector
-	// requests the latest state.
-	noticed  chan struct{}
-	mustList bool
+	phase restorePhase
 
-	// staleVersion is the store's version at the time of that request. While the store still has
-	// this version, it has not received the new list.
+	// noticed is closed while the phase is mustList.
+	noticed chan struct{}
+
+	// staleVersion is the version that the store had when the phase became awaitingList. While the
+	// store still has this version, it has not received the new list.
 	staleVersion string
 }
+
+// A restorePhase says how far the informer has recovered from the latest restore.
+type restorePhase int
+
+const (
+	storeIsValid restorePhase = iota // no restore was noticed, or the store has been filled again
+	mustList                         // the reflector has yet to request the latest state
+	awaitingList                     // it has done so, but the store has yet to receive the list
+)
 
 // storeVersion returns the version that the store has reached, or "" while its objects are from
 // before a restore.
@@ -49,11 +58,20 @@ func (r *restoreState) storeVersion() string {
 	defer r.mu.Unlock()
 
 	version := r.rawVersion()
-	if r.mustList || version == r.staleVersion {
+	r.checkForNewListLocked(version)
+	if r.phase != storeIsValid {
 		return ""
 	}
-	r.staleVersion = ""
 	return version
+}
+
+// checkForNewListLocked ends the phase awaitingList if the store's version has changed. client-go
+// does not tell us when the store has received a list, so we check whenever the version is read. The
+// phase must end for good, because the restored server may reach staleVersion again.
+func (r *restoreState) checkForNewListLocked(storeVersion string) {
+	if r.phase == awaitingList && storeVersion != r.staleVersion {
+		r.phase = storeIsValid
+	}
 }
 
 // admit is called before each request of the reflector. After a restore, it rejects requests until
@@ -62,11 +80,11 @@ func (r *restoreState) admit(asksForLatest bool) (<-chan struct{}, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if r.mustList {
+	if r.phase == mustList {
 		if !asksForLatest {
 			return nil, errRestored
 		}
-		r.mustList = false
+		r.phase = awaitingList
 		r.noticed = make(chan struct{})
 		r.staleVersion = r.rawVersion()
 	}
@@ -104,10 +122,11 @@ func (r *restoreState) notice(knownRestores int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if r.restores != knownRestores || r.mustList {
+	if r.restores != knownRestores || r.phase == mustList {
 		return false
 	}
-	r.restores, r.mustList = knownRestores+1, true
+	r.restores++
+	r.phase = mustList
 	close(r.noticed)
 	return true
 }
@@ -119,21 +138,42 @@ func (s *Source) SuspectRestore() {
 	s.AskForVersion()
 }
 
-// expectVersion must be called before a request for the server's latest state, with the newest
-// version that the process has seen. The caller passes the version of the response to the returned
-// function. If a restore was suspected and the response is older than seenVersion, that function
-// forces a relist.
-func (s *Source) expectVersion(seenVersion string) func(serverVersion string) {
-	restores, suspicions, suspected := s.restore.counts()
-	return func(serverVersion string) {
-		defer s.restore.clear(suspicions)
-		if !suspected || !ownwrites.Older(serverVersion, seenVersion) || !s.restore.notice(restores) {
-			return
-		}
+// A restoreCheck uses one request for the server's latest state to find out whether the server was
+// restored from a backup. Its fields are from before that request was sent.
+type restoreCheck struct {
+	source      *Source
+	seenVersion string // the newest version that the process had seen
 
-		s.health.log.Error(errRestored, "The API server's storage appears to have been restored from a backup, relisting",
-			"cachedVersion", seenVersion, "serverVersion", serverVersion,
-			"advice", "restore etcd with --bump-revision and --mark-compacted, or restart all controllers that watch the cluster")
-		s.hooks.Restored()
+	restores, suspicions int  // how many had been recorded
+	suspected            bool // whether any of the suspicions had yet to be checked
+}
+
+// beginRestoreCheck must be called before a request for the server's latest state, with the newest
+// version that the process has seen. The caller then passes the version of the response to finish.
+func (s *Source) beginRestoreCheck(seenVersion string) restoreCheck {
+	restores, suspicions, suspected := s.restore.counts()
+	return restoreCheck{source: s, seenVersion: seenVersion, restores: restores, suspicions: suspicions, suspected: suspected}
+}
+
+// finish forces a relist if a restore was suspected, and serverVersion is older than the version
+// that the process had seen. In any case, it clears the suspicions from before the request.
+func (c restoreCheck) finish(serverVersion string) {
+	s := c.source
+	defer s.restore.clear(c.suspicions)
+
+	wentBack := ownwrites.Older(serverVersion, c.seenVersion)
+	if !c.suspected || !wentBack {
+		return
 	}
+
+	// This also ends the open watch.
+	isFirst := s.restore.notice(c.restores)
+	if !isFirst {
+		return
+	}
+
+	s.health.log.Error(errRestored, "The API server's storage appears to have been restored from a backup, relisting",
+		"cachedVersion", c.seenVersion, "serverVersion", serverVersion,
+		"advice", "restore etcd with --bump-revision and --mark-compacted, or restart all controllers that watch the cluster")
+	s.hooks.Restored()
 }
