@@ -24,7 +24,12 @@ func (s *Store) Find(q *Query) ([]Item, error) {
 			return found, nil
 		}
 	}
+	return s.findWithoutCursor(q)
+}
 
+// findWithoutCursor checks all candidates for q, and returns those that it selects. It ignores the
+// limit.
+func (s *Store) findWithoutCursor(q *Query) ([]Item, error) {
 	candidates, rest, err := s.candidates(q)
 	if err != nil {
 		return nil, err

@@ -53,26 +53,31 @@ type cursor struct {
 // nextPage uses a cursor to find the objects of a page other than the first. It includes one object
 // beyond the limit, if there is one. If ok is false, the caller must find the objects without a
 // cursor.
-func (s *Store) nextPage(q *Query) (found []Item, ok bool) {
+func (s *Store) nextPage(q *Query) (_ []Item, ok bool) {
 	s.cursors.pageMu.Lock()
 	defer s.cursors.pageMu.Unlock()
 
 	for range maxPageAttempts {
 		version := s.inner.LastStoreSyncResourceVersion()
 		if version == "" {
-			break // without a version, concurrent changes cannot be detected
+			return nil, false // without a version, concurrent changes cannot be detected
 		}
-		keys, ok := s.sortedKeys(q)
-		if !ok {
-			break
+		keys, hasCursor := s.sortedKeys(q)
+		if !hasCursor {
+			return nil, false
 		}
 
-		// The objects are fetched one by one. They form a consistent snapshot only if the store's
-		// version has not changed in the meantime.
 		start, _ := slices.BinarySearch(keys, q.after)
 		found, err := s.firstMatches(keys[start:], q)
-		if err != nil || s.inner.LastStoreSyncResourceVersion() == version {
-			return found, err == nil
+		if err != nil {
+			return nil, false // the search without a cursor reports the error
+		}
+
+		// The objects were fetched one by one, so they form a consistent snapshot only if the store
+		// has not changed in the meantime.
+		unchanged := s.inner.LastStoreSyncResourceVersion() == version
+		if unchanged {
+			return found, true
 		}
 	}
 	return nil, false
@@ -103,32 +108,22 @@ func (s *Store) firstMatches(keys []string, q *Query) (found []Item, err error) 
 // sortedKeys creates or updates the cursor for q, and returns its keys. ok is false if q cannot
 // have a cursor. The caller must hold pageMu.
 func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
-	cs := &s.cursors
-	if !cs.indexed {
-		cs.indexed = s.inner.AddIndexers(toolscache.Indexers{cursorIndex: cs.objectChanged}) == nil
-		if !cs.indexed {
-			return nil, false
-		}
+	if err := s.ensureCursorIndex(); err != nil {
+		return nil, false
 	}
 
-	// The cursor is registered before the store is searched, so that it misses no change.
-	c, changed := cs.take(fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable))
+	// Register the cursor before searching the store, so that it misses no change.
+	c, changed := s.cursors.take(q.cursorKey())
 	if c == nil {
 		return nil, false
 	}
 
-	// Fill a new cursor with the keys of all pages.
 	if c.keys == nil {
-		fullQuery := *q
-		fullQuery.after = ""
-		found, err := s.Find(&fullQuery)
+		allKeys, err := s.keysOfAllPages(q)
 		if err != nil {
 			return nil, false
 		}
-		for _, it := range found {
-			c.keys = append(c.keys, it.Key)
-		}
-		slices.Sort(c.keys)
+		c.keys = allKeys
 	}
 
 	// Add changed objects whether or not they match, since each page is filtered anyway.
@@ -138,6 +133,40 @@ func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
 		}
 	}
 	return c.keys, true
+}
+
+// ensureCursorIndex adds cursorIndex to the Indexer if it is missing. The caller must hold pageMu.
+func (s *Store) ensureCursorIndex() error {
+	if s.cursors.indexed {
+		return nil
+	}
+	if err := s.inner.AddIndexers(toolscache.Indexers{cursorIndex: s.cursors.objectChanged}); err != nil {
+		return err
+	}
+	s.cursors.indexed = true
+	return nil
+}
+
+// cursorKey identifies the objects that q selects. It leaves out the position and the size of the
+// page, so that all pages of a List share one cursor.
+func (q *Query) cursorKey() string {
+	return fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable)
+}
+
+// keysOfAllPages searches the store for the objects on all pages of q, and returns their sorted keys.
+func (s *Store) keysOfAllPages(q *Query) (keys []string, err error) {
+	fromStart := *q
+	fromStart.after = ""
+	found, err := s.findWithoutCursor(&fromStart)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, item := range found {
+		keys = append(keys, item.Key)
+	}
+	slices.Sort(keys)
+	return keys, nil
 }
 
 // take returns the cursor of a query, which may be new, and the keys that have changed since the
