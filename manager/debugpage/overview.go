@@ -113,8 +113,8 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 	}
 }
 
-// arePacked reports whether the objects of a and b together are all packed. An entry without objects
-// only reflects its options, so it does not count if the other entry has some.
+// arePacked reports whether the objects of a and b together are all packed. An entry without
+// objects only reflects its options, so it does not count if the other entry has some.
 func arePacked(a, b cache.KindContents) bool {
 	switch {
 	case a.Objects == 0 && b.Objects > 0:

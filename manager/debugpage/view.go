@@ -210,7 +210,8 @@ func times(n int) string {
 
 func cacheSection(now time.Time, kinds []cache.KindContents) section {
 	s := section{title: "Cache", columns: []column{
-		{"Kind", 38, ""}, {"Objects", 8, ""}, {"Packed", 8, ""}, {"Size as sent", 12, ""}, {"Skipped writes", 14, ""}, {"Last event", 10, ""},
+		{"Kind", 38, ""}, {"Objects", 8, ""}, {"Packed", 8, ""},
+		{"Size as sent", 12, ""}, {"Skipped writes", 14, ""}, {"Last event", 10, ""},
 	}}
 	for _, k := range kinds {
 		packed := "no"

@@ -78,8 +78,8 @@ func (r *Reads) ToSearch(o *packed.Object) runtime.Object {
 	return obj
 }
 
-// noteListed records that a List has returned o, which has the given size. textBytes is how much text
-// that List has returned so far. noteListed reports whether the caller should keep o.
+// noteListed records that a List has returned o, which has the given size. textBytes is how much
+// text that List has returned so far. noteListed reports whether the caller should keep o.
 func (r *Reads) noteListed(o *packed.Object, size, textBytes int) (worthKeeping bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

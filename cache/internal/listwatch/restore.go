@@ -66,8 +66,8 @@ func (r *restoreState) storeVersion() string {
 }
 
 // checkForNewListLocked ends the phase awaitingList if the store's version has changed. client-go
-// does not tell us when the store has received a list, so we check whenever the version is read. The
-// phase must end for good, because the restored server may reach staleVersion again.
+// does not tell us when the store has received a list, so we check whenever the version is read.
+// The phase must end for good, because the restored server may reach staleVersion again.
 func (r *restoreState) checkForNewListLocked(storeVersion string) {
 	if r.phase == awaitingList && storeVersion != r.staleVersion {
 		r.phase = storeIsValid

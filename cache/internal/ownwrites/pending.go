@@ -67,8 +67,9 @@ type Check struct {
 	unconfirmed []*Fact // the facts that this version has not reached
 }
 
-// Check begins to check a snapshot against the facts. It must be called before the read, because the
-// store keeps changing: only an object that is read later is sure to be as new as the checked version.
+// Check begins to check a snapshot against the facts. It must be called before the read, because
+// the store keeps changing: only an object that is read later is sure to be as new as the checked
+// version.
 func (p Pending) Check(s Snapshot) Check {
 	version := s.Version()
 	return Check{selection: p.selection, snapshot: s, version: version, unconfirmed: p.factsToCheck(version)}

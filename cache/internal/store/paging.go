@@ -153,7 +153,8 @@ func (q *Query) cursorKey() string {
 	return fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable)
 }
 
-// keysOfAllPages searches the store for the objects on all pages of q, and returns their sorted keys.
+// keysOfAllPages searches the store for the objects on all pages of q, and returns their sorted
+// keys.
 func (s *Store) keysOfAllPages(q *Query) (keys []string, err error) {
 	fromStart := *q
 	fromStart.after = ""

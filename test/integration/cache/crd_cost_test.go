@@ -65,7 +65,8 @@ func TestListOfOneCRDByTwoIndexesCostsAboutTwoGets(t *testing.T) {
 }
 
 // allocationsAfterGC returns how often read allocates when the cache has no decoded objects left
-// from earlier calls. It takes the lower of two measurements, because other goroutines allocate too.
+// from earlier calls. It takes the lower of two measurements, because other goroutines allocate
+// too.
 func allocationsAfterGC(read func()) uint64 {
 	measure := func() uint64 {
 		before := statsAfterGC()

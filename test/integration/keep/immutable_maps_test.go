@@ -10,8 +10,9 @@ import (
 )
 
 // Apply leaves out an empty "protocol", "volumeName" or "caBundle" even where that is a key in one
-// of the maps below. Existing objects have therefore been stored without the key. Because these maps
-// are immutable, sending the key now would make the server refuse every apply of such an object.
+// of the maps below. Existing objects have therefore been stored without the key. Because these
+// maps are immutable, sending the key now would make the server refuse every apply of such an
+// object.
 func TestImmutableMapThatWasStoredWithoutAnEmptyKey(t *testing.T) {
 	t.Parallel()
 	set := childSet(unstructuredList("storage.k8s.io/v1", "StorageClassList"), unstructuredList("v1", "PersistentVolumeList"))
