@@ -4,6 +4,7 @@
 package gosource
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 )
@@ -89,6 +90,22 @@ var managerCases = map[string]editCase{
 		source:  "func f() error {\n\tMARK\n\tm := newManager()\n}\n",
 		wantErr: "a.go:4: cannot determine",
 	},
+	"variable from another file": {
+		source:   "func g() { r.SetupWithManager(shared) }\n\nfunc f() error {\n\tMARK\n}\n",
+		wantPart: "Setup(shared)",
+	},
+	"the function's candidate outweighs the file's": {
+		source:   "func g() { WithManager(shared) }\n\nfunc f(m Manager) error {\n\tMARK\n}\n",
+		wantPart: "Setup(m)",
+	},
+	"mgr from another file outweighs a second candidate": {
+		source:   "func f(m Manager) error {\n\tWithManager(mgr)\n\tMARK\n}\n",
+		wantPart: "Setup(mgr)",
+	},
+	"marker outside of a function": {
+		source:  "var mgr Manager\n\nMARK\n",
+		wantErr: "a.go:5: cannot determine",
+	},
 	"two candidates": {
 		source:  "func f(a, b int) error {\n\tWithManager(a)\n\tWithManager(b)\n\tMARK\n}\n",
 		wantErr: "a.go:6: cannot determine",
@@ -136,6 +153,57 @@ var placementCases = map[string]editCase{
 		source:  "func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n",
 		wantErr: "a.go is missing the line",
 	},
+}
+
+// A snippet of comments is inserted without the markers that the file already has.
+func TestMarkersAreNotInsertedTwice(t *testing.T) {
+	const place, a, b = "// +kubebuilder:scaffold:rbac\n", "// +kubebuilder:rbac:a\n", "// +kubebuilder:rbac:b\n"
+	insertBoth := func(f *File) error { return Snippet{Code: a + b}.InsertAtMarker(f, "rbac") }
+	for name, tc := range map[string]editCase{
+		"neither is there": {source: place, wantPart: "package p\n\n" + a + b + place},
+		"one is there":     {source: b + place, wantPart: "package p\n\n" + b + a + place},
+		"both are there":   {source: b + a + place, wantPart: "package p\n\n" + b + a + place},
+	} {
+		t.Run(name, func(t *testing.T) { tc.run(t, insertBoth) })
+	}
+}
+
+// Repeat gives the new call of v2.Add the same check of its error as the call of v1.Add has. It leaves
+// the code alone if it does not recognize the check.
+func TestRepeatOfACheckedCall(t *testing.T) {
+	const check = "if err != nil {\n\t\treturn\n\t}"
+	for name, tc := range map[string]struct {
+		body, want string // want is empty if the body must stay as it is
+	}{
+		"Gomega": {
+			body: "Expect(v1.Add(s)).To(Succeed())",
+			want: "Expect(v2.Add(s)).To(Succeed())\n\tExpect(v1.Add(s)).To(Succeed())",
+		},
+		"if statement": {
+			body: "err := v1.Add(s)\n\t" + check,
+			want: "err := v2.Add(s)\n\t" + check + "\n\terr = v1.Add(s)\n\t" + check,
+		},
+		"call with the error": {
+			body: "err = v1.Add(s)\n\tmust(t, err)",
+			want: "err = v2.Add(s)\n\tmust(t, err)\n\terr = v1.Add(s)\n\tmust(t, err)",
+		},
+		"another assertion":       {body: "assert(v1.Add(s)).To(Succeed())"},
+		"assigned assertion":      {body: "ok := Expect(v1.Add(s)).To(Succeed())"},
+		"last statement":          {body: "err := v1.Add(s)"},
+		"unchecked error":         {body: "err := v1.Add(s)\n\tstart()"},
+		"two results":             {body: "err, n := v1.Add(s)\n\t" + check},
+		"returned error":          {body: "return v1.Add(s)"},
+		"not called":              {body: "add := v1.Add"},
+		"not directly in a block": {body: "switch {\n\tdefault:\n\t\terr := v1.Add(s)\n\t\tmust(err)\n\t}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			edit := editCase{
+				source:   "import \"m/v1\"\n\nfunc f() {\n\t" + tc.body + "\n}\n",
+				wantPart: "func f() {\n\t" + cmp.Or(tc.want, tc.body) + "\n}\n",
+			}
+			edit.run(t, func(f *File) error { return f.Repeat(Move{From: "m/v1", To: "m/v2", As: "v2"}, "Add") })
+		})
+	}
 }
 
 // Redirect turns references to v1.A into v2.A, and keeps the old import only while it is used.

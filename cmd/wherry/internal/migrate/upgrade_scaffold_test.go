@@ -89,6 +89,21 @@ func TestImportsOfTheScaffoldAreVendored(t *testing.T) {
 	}
 }
 
+// A migration can still be undone after the scaffold's imports have changed go.mod once more.
+func TestUndoAfterUpgradeWithScaffold(t *testing.T) {
+	setUpProxy(t)
+	former, clone := newClone(t, "former"), newClone(t, "clone")
+	dir := newOperator(t, t.TempDir())
+	mustMigrate(t, former, dir)
+	must(t, UpgradeScaffold(t.Context(), io.Discard, clone, noVersion, &fakeScaffold{t: t, dir: dir}))
+
+	output := mustUndo(t, dir) // also checks that the module compiles
+
+	wantContains(t, output, "Your later edits are kept")
+	wantContains(t, readGoMod(t, dir), "unused v1.0.0", "component-helpers v0.36.0")
+	wantNotContains(t, readGoMod(t, dir), "wherry")
+}
+
 func TestConflictLeavesTheModulesUpgraded(t *testing.T) {
 	setUpProxyWithWherry(t)
 	dir := newProject(t, t.TempDir(), firstRelease)

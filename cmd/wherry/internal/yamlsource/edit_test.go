@@ -100,10 +100,11 @@ func TestAddAResource(t *testing.T) {
 
 	// Files without a list.
 	runEditCases(t, addNew, map[string]editCase{
-		"null":           {input: "resources: ~ # none\n", want: "resources: [new] # none\n"},
-		"flow mapping":   {input: "{kind: K}\n", want: "{resources: [new], kind: K}\n"},
-		"block mapping":  {input: "kind: K\n", want: "kind: K\nresources:\n- new\n"},
-		"only a comment": {input: "# nothing\n", want: "# nothing\nresources:\n- new\n"},
+		"null":               {input: "resources: ~ # none\n", want: "resources: [new] # none\n"},
+		"flow mapping":       {input: "{kind: K}\n", want: "{resources: [new], kind: K}\n"},
+		"block mapping":      {input: "kind: K\n", want: "kind: K\nresources:\n- new\n"},
+		"no value in braces": {input: "{resources:  , kind: K}\n", want: "{resources: [new], kind: K}\n"},
+		"only a comment":     {input: "# nothing\n", want: "# nothing\nresources:\n- new\n"},
 		"indented like another list": {
 			input: "resources: # none\npatches:\n  - {path: a}\n",
 			want:  "resources: # none\n  - new\npatches:\n  - {path: a}\n",
@@ -116,12 +117,23 @@ func TestAddAResource(t *testing.T) {
 
 	// Files that cannot be edited safely.
 	runEditCases(t, addNew, map[string]editCase{
-		"alias":         {input: "base: &base [a]\nresources: *base\n", wantRefused: true},
-		"merge key":     {input: "base: &base {resources: [a]}\n<<: *base\n", wantRefused: true},
-		"not a list":    {input: "resources: text\n", wantRefused: true},
-		"duplicate key": {input: "resources: [a]\nresources: [b]\n", wantRefused: true},
-		"not a mapping": {input: "- a\n", wantRefused: true},
-		"UTF-16":        {input: "\xff\xfer\x00:\x00 \x00a\x00\n\x00", wantRefused: true},
+		"alias":          {input: "base: &base [a]\nresources: *base\n", wantRefused: true},
+		"after an alias": {input: "base: &base a\nresources: [*base]\n", wantRefused: true},
+		"merge key":      {input: "base: &base {resources: [a]}\n<<: *base\n", wantRefused: true},
+		"not a list":     {input: "resources: text\n", wantRefused: true},
+		"duplicate key":  {input: "resources: [a]\nresources: [b]\n", wantRefused: true},
+		"not a mapping":  {input: "- a\n", wantRefused: true},
+		"UTF-16":         {input: "\xff\xfer\x00:\x00 \x00a\x00\n\x00", wantRefused: true},
+	})
+}
+
+// An item that is inserted into brackets gets a line of its own only if the next item has one.
+func TestInsertBeforeAnItem(t *testing.T) {
+	insertSecond := func(f *File) error { return f.List("resources").Insert(1, "- new\n") }
+
+	runEditCases(t, insertSecond, map[string]editCase{
+		"one line":          {input: "resources: [a, b]\n", want: "resources: [a, new, b]\n"},
+		"one item per line": {input: "resources: [\n  a,\n  b\n]\n", want: "resources: [\n  a,\n  new,\n  b\n]\n"},
 	})
 }
 
@@ -161,12 +173,13 @@ func TestRemoveAResource(t *testing.T) {
 			input: "resources: [\n  a, # why\n  old,\n]\n",
 			want:  "resources: [\n  a, # why\n]\n",
 		},
-		"equivalent path": {input: "resources:\n- ./old\nkind: K\n", want: "resources:\nkind: K\n"},
-		"first flow item": {input: "resources: [old, a, older]\n", want: "resources: [a, older]\n"},
-		"last flow item":  {input: "resources: [a, old]\n", want: "resources: [a]\n"},
-		"only flow item":  {input: "resources: [ old ]\n", want: "resources: [ ]\n"},
-		"alias":           {input: "base: &base [old]\nresources: *base\n", wantRefused: true},
-		"anchor in use":   {input: "resources:\n- &old old\nother: *old\n", wantRefused: true},
+		"equivalent path":   {input: "resources:\n- ./old\nkind: K\n", want: "resources:\nkind: K\n"},
+		"first flow item":   {input: "resources: [old, a, older]\n", want: "resources: [a, older]\n"},
+		"last flow item":    {input: "resources: [a, old]\n", want: "resources: [a]\n"},
+		"only flow item":    {input: "resources: [ old ]\n", want: "resources: [ ]\n"},
+		"alias":             {input: "base: &base [old]\nresources: *base\n", wantRefused: true},
+		"alias in brackets": {input: "base: &base old\nresources: [*base]\n", wantRefused: true},
+		"anchor in use":     {input: "resources:\n- &old old\nother: *old\n", wantRefused: true},
 	})
 }
 
