@@ -1,0 +1,101 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+const (
+	// backupSuffix is appended to go.mod and go.sum to name their copies from before the migration.
+	backupSuffix = ".orig"
+	// recordFile is the file that holds the record, as JSON.
+	recordFile = "go.mod.undo"
+)
+
+// A journal manages the files that Undo needs in a project: the record, and the backups of go.mod
+// and go.sum.
+type journal struct{ *project }
+
+// fingerprint returns a hash of go.mod and go.sum as they are on disk.
+func (j journal) fingerprint() string {
+	// Read errors are left to project.atomically, which reports them before anything is changed.
+	mod, _ := content(j.path("go.mod"))
+	sum, _ := content(j.path("go.sum"))
+	return fmt.Sprintf("%x", sha256.Sum256(append(mod, sum...)))
+}
+
+// migrated reports whether the project has a migration that can be undone.
+func (j journal) migrated() bool {
+	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+backupSuffix)))
+}
+
+// hasOnlyCopies reports whether a project without a record has the backups of a migration. The
+// first version of make migrate left projects in that state. Merge tools also leave a go.mod.orig
+// behind, but theirs can be recognized because it already uses Wherry.
+func (j journal) hasOnlyCopies() bool {
+	backup, err := readMod(j.path("go.mod" + backupSuffix))
+	return err == nil && j.migrated() && !needsWherry(backup)
+}
+
+// checkBackupPaths returns an error if writing the backups would overwrite unrelated files, such as
+// the .orig files of a merge tool.
+func (j journal) checkBackupPaths() error {
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, readErr := content(j.path(name))
+		backup, backupErr := content(j.path(name + backupSuffix))
+		if err := errors.Join(readErr, backupErr); err != nil {
+			return err
+		}
+
+		if backup != nil && !bytes.Equal(text, backup) && !j.migrated() {
+			return fmt.Errorf("%s already exists, but the migration needs that path to back up %s: move the file away first",
+				j.path(name+backupSuffix), name)
+		}
+	}
+	return nil
+}
+
+// begin returns the record for a run of a migration to add to. On the first run, it makes the
+// backups and returns a record without changes.
+func (j journal) begin(ctx context.Context) (*record, error) {
+	if j.migrated() {
+		return j.read(ctx)
+	}
+
+	// Copy go.mod last, so that the existence of its backup shows that both copies are complete.
+	for _, name := range []string{"go.sum", "go.mod"} {
+		if err := copyContent(j.path(name), j.path(name+backupSuffix)); err != nil {
+			return nil, err
+		}
+	}
+
+	return &record{
+		Changes:     map[string]change{},
+		Fingerprint: j.fingerprint(),
+		WorkspaceGo: j.workspace.goVersion(),
+	}, nil
+}
+
+// read loads the record, or derives it from the backup of go.mod if the record file is missing.
+func (j journal) read(ctx context.Context) (*record, error) {
+	text, err := content(j.path(recordFile))
+	if err != nil {
+		return nil, err
+	}
+	if text == nil {
+		return j.derive(ctx)
+	}
+
+	var r record
+	if err := json.Unmarshal(text, &r); err != nil || len(r.Changes) == 0 {
+		return nil, fmt.Errorf("%s is corrupt: remove it; go.mod%s is enough to revert the migration", j.path(recordFile), backupSuffix)
+	}
+	return &r, nil
+}
