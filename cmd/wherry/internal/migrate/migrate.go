@@ -14,7 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 
 	"golang.org/x/mod/modfile"
@@ -87,44 +86,34 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 // migrate switches the project to target, records the changes for Undo, and updates the vendor
 // directory.
 func (p *project) migrate(ctx context.Context, target origin.Origin) error {
-	return withVendor(ctx, p, func() error { return p.useRecorded(ctx, target) })
+	return withVendor(ctx, p, func() error { return p.useRecorded(ctx, target, tidyIfNeeded) })
 }
 
+// A tidyPolicy says when use runs go mod tidy, which also drops the project's unused requirements.
+type tidyPolicy int
+
+const (
+	// tidyIfNeeded skips tidy if the project can do without it; see canSkipTidy.
+	tidyIfNeeded tidyPolicy = iota
+	tidyAlways
+)
+
 // useRecorded is like use, but also records the changes to go.mod so that Undo can revert them.
-func (p *project) useRecorded(ctx context.Context, target origin.Origin) error {
-	j := journal{p}
-	r, err := j.begin(ctx)
+func (p *project) useRecorded(ctx context.Context, target origin.Origin, policy tidyPolicy) (err error) {
+	p.recorder, err = newRecorder(ctx, p)
 	if err != nil {
 		return err
 	}
 
-	before := directives(p.mod)
-	earlierChanges := r.Changes
-	noUserEdits := r.Fingerprint == j.fingerprint()
-	p.checkpoint = func() error {
-		// There are several checkpoints in a run. Each recomputes the changes of the whole run, and
-		// adds them to those of earlier runs.
-		r.Changes = maps.Clone(earlierChanges)
-		r.add(before, directives(p.mod))
-
-		// A matching fingerprint lets Undo restore the backups, which would lose any edits by the
-		// user.
-		r.Fingerprint = ""
-		if noUserEdits {
-			r.Fingerprint = j.fingerprint()
-		}
-		return r.write(p.path(recordFile))
-	}
-
-	if err := p.use(ctx, target); err != nil {
+	if err := p.use(ctx, target, policy); err != nil {
 		return err
 	}
-	return p.checkpoint()
+	return p.recorder.save()
 }
 
 // use updates go.mod, go.sum and go.work so that the project builds with the Wherry at target. It
 // adds to p.todo whatever the user has to fix by hand.
-func (p *project) use(ctx context.Context, target origin.Origin) error {
+func (p *project) use(ctx context.Context, target origin.Origin, policy tidyPolicy) error {
 	p.say("Updating go.mod and go.sum. This may download modules.")
 	stagingVersion, err := kubernetesOf(ctx, target)
 	if err != nil {
@@ -138,30 +127,29 @@ func (p *project) use(ctx context.Context, target origin.Origin) error {
 		}
 	}
 
-	// Only a move to a different published version needs the checksums that tidy adds. A project
-	// that already uses Wherry can otherwise skip tidy, and keep its unused requirements.
-	update := p.tidy
-	if canSkipTidy := usesWherry(p.mod) && (target.Checkout != "" || origin.UsedBy(p.mod, p.dir) == target); canSkipTidy && !p.alwaysTidy {
-		update = p.complete
-	}
+	// Decide this first, because require makes go.mod look as if it already used target.
+	skipTidy := policy == tidyIfNeeded && p.canSkipTidy(target)
 
 	if err := p.require(target); err != nil {
 		return err
 	}
 	wherryVersion := origin.Required(p.mod, origin.Root)
 
-	// Update at least once, and repeat until no Kubernetes module is too old. An update can add
-	// further Kubernetes modules, at whatever version some library requires.
-	for first := true; first || len(neededUpgrades(p.mod, stagingVersion)) > 0; first = false {
-		if err := raiseKubernetes(p.mod, stagingVersion); err != nil {
-			return err
-		}
-		if err := update(ctx); err != nil {
-			return err
-		}
-		update = p.complete // unlike tidy, this never drops a raised requirement, so the loop ends
+	if err := raiseKubernetes(p.mod, stagingVersion); err != nil {
+		return err
+	}
+	if skipTidy {
+		err = p.complete(ctx)
+	} else {
+		err = p.tidy(ctx)
+	}
+	if err != nil {
+		return err
 	}
 
+	if err := p.raiseAddedKubernetes(ctx, stagingVersion); err != nil {
+		return err
+	}
 	if err := p.keepRequired(ctx, wherryVersion); err != nil {
 		return err
 	}
@@ -186,6 +174,28 @@ func (p *project) use(ctx context.Context, target origin.Origin) error {
 		p.nestedFindings(target),
 	)
 	return p.workspace.setGo(p.workspace.goVersion(), p.mod)
+}
+
+// canSkipTidy reports whether the project can switch to target without go mod tidy. Once a project
+// uses Wherry, only a move to a different published version needs the checksums that tidy adds.
+func (p *project) canSkipTidy(target origin.Origin) bool {
+	return usesWherry(p.mod) && (target.Checkout != "" || origin.UsedBy(p.mod, p.dir) == target)
+}
+
+// raiseAddedKubernetes raises the Kubernetes modules that the go command has added to go.mod, at
+// whatever version some library requires. Raising them can add further ones, so it repeats until
+// none is too old.
+func (p *project) raiseAddedKubernetes(ctx context.Context, stagingVersion string) error {
+	for len(neededUpgrades(p.mod, stagingVersion)) > 0 {
+		if err := raiseKubernetes(p.mod, stagingVersion); err != nil {
+			return err
+		}
+		// Unlike tidy, complete never drops a raised requirement, so the loop ends.
+		if err := p.complete(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // require adds the require and replace directives for target to p.mod. See [origin.Origin.Force].

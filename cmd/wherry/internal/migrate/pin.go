@@ -52,7 +52,7 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 // pinAgain implements Pin for a module that already uses Wherry.
 func (u *upgrade) pinAgain(ctx context.Context) error {
 	err := u.atomically(func() error {
-		return withVendor(ctx, u.project, func() error { return u.move(ctx, u.to) })
+		return withVendor(ctx, u.project, func() error { return u.move(ctx, u.to, tidyIfNeeded) })
 	})
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (u *upgrade) add(ctx context.Context) error {
 	}
 
 	err = u.atomically(func() error {
-		return withVendor(ctx, u.project, func() error { return u.use(ctx, u.to) })
+		return withVendor(ctx, u.project, func() error { return u.use(ctx, u.to, tidyIfNeeded) })
 	})
 	if err != nil {
 		return err

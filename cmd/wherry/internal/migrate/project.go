@@ -32,10 +32,9 @@ type project struct {
 
 	// knownModText is go.mod as this command last read or wrote it, or nil if that is unknown.
 	knownModText []byte
-	// alwaysTidy forces go mod tidy even if the version of Wherry does not change.
-	alwaysTidy bool
-	// checkpoint, if set, records the changes so far for Undo.
-	checkpoint func() error
+	// recorder is set by useRecorded. From then on, update saves the record for Undo before it runs
+	// the go command.
+	recorder *recorder
 }
 
 // open reads the module in dir, and its workspace if it has one.
@@ -166,8 +165,8 @@ func (p *project) update(ctx context.Context, args ...string) error {
 	p.rememberModText()
 
 	// Record the changes first, because the process may be killed during minutes of downloads.
-	if p.checkpoint != nil {
-		if err := p.checkpoint(); err != nil {
+	if p.recorder != nil {
+		if err := p.recorder.save(); err != nil {
 			return err
 		}
 	}

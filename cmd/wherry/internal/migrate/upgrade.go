@@ -180,8 +180,7 @@ func (p *project) moveExactly(ctx context.Context, target origin.Origin) (err er
 		return err
 	}
 
-	p.alwaysTidy = true
-	if err := p.move(ctx, target); err != nil {
+	if err := p.move(ctx, target, tidyAlways); err != nil {
 		return err
 	}
 
@@ -193,12 +192,12 @@ func (p *project) moveExactly(ctx context.Context, target origin.Origin) (err er
 }
 
 // move switches a module that already uses Wherry to target.
-func (p *project) move(ctx context.Context, target origin.Origin) error {
+func (p *project) move(ctx context.Context, target origin.Origin, policy tidyPolicy) error {
 	// In a migrated project, record the changes so that Undo does not mistake them for the user's.
 	if exists(p.path(recordFile)) || (journal{p}).hasOnlyCopies() {
-		return p.useRecorded(ctx, target)
+		return p.useRecorded(ctx, target, policy)
 	}
-	return p.use(ctx, target)
+	return p.use(ctx, target, policy)
 }
 
 // selectedOrigin returns the version or checkout of Wherry that the project uses after a move to
