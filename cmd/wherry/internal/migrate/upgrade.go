@@ -39,8 +39,11 @@ type upgrade struct {
 // downgrades the module.
 func Upgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, query string) error {
 	u, err := prepareUpgrade(ctx, out, command, dir, query)
-	if u == nil {
-		return err // nil if the module keeps its newer version
+	if errors.Is(err, errAlreadyNewer) {
+		return nil // the user has been told how to downgrade
+	}
+	if err != nil {
+		return err
 	}
 
 	if err := u.moveAll(ctx); err != nil {
@@ -50,8 +53,11 @@ func Upgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, que
 	return u.build(ctx)
 }
 
+// errAlreadyNewer means that an upgrade would move the module to an older version of Wherry.
+var errAlreadyNewer = errors.New("the module already uses a newer version of Wherry")
+
 // prepareUpgrade chooses the target version as described at Upgrade, without changing the project.
-// It returns nil, nil if query is empty and the module already uses a newer version.
+// It returns errAlreadyNewer if query is empty and the module already uses a newer version.
 func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, query string) (*upgrade, error) {
 	dir, err := moduleOf(ctx, dir)
 	if err != nil {
@@ -70,7 +76,7 @@ func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, d
 	}
 
 	if query == "" {
-		if stays, err := u.staysNewer(ctx); stays || err != nil {
+		if err := u.refuseDowngrade(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -122,9 +128,9 @@ func (u *upgrade) download(ctx context.Context, query string) (err error) {
 	return nil
 }
 
-// staysNewer reports whether the project already uses a newer version than u.to. If so, it prints
-// the command that forces a downgrade.
-func (u *upgrade) staysNewer(ctx context.Context) (bool, error) {
+// refuseDowngrade returns errAlreadyNewer if the project uses a newer version than u.to, and then
+// prints the command that forces a downgrade. It also fails if the versions cannot be compared.
+func (u *upgrade) refuseDowngrade(ctx context.Context) error {
 	forceCommand := "wherry upgrade " + u.to.Version
 	if u.to.Checkout != "" {
 		forceCommand = "wherry pin " + tool.Quote(u.dir)
@@ -132,13 +138,14 @@ func (u *upgrade) staysNewer(ctx context.Context) (bool, error) {
 
 	isDowngrade, err := u.to.OlderThan(ctx, u.from)
 	if err != nil {
-		return false, fmt.Errorf("nothing was changed: Wherry %s may be older than the version that the project uses: %w\nTo use it anyway: %s",
+		return fmt.Errorf("nothing was changed: Wherry %s may be older than the version that the project uses: %w\nTo use it anyway: %s",
 			u.to, err, forceCommand)
 	}
 	if isDowngrade {
 		u.say("Nothing was changed: %s uses Wherry %s, which is newer than Wherry %s.\nTo downgrade: %s", u.dir, u.from, u.to, forceCommand)
+		return errAlreadyNewer
 	}
-	return isDowngrade, nil
+	return nil
 }
 
 // moveAll moves the project, and the other modules in its workspace that use Wherry, to u.to.
@@ -152,24 +159,30 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 		}
 	}
 
-	return u.atomically(func() error {
-		return withFreshVendor(ctx, u.project, u.to, func() error {
-			for _, other := range others {
-				u.say("%s is in the same workspace, so it is updated too.", other.dir)
-				if err := other.moveExactly(ctx, u.to); err != nil {
-					return err
-				}
+	moveWithVendor := func() error {
+		return withFreshVendor(ctx, u.project, u.to, func() error { return u.moveModules(ctx, others) })
+	}
+	return u.atomically(moveWithVendor, others...)
+}
 
-				// A vendor directory next to go.work is left to withFreshVendor. Any other has to
-				// be updated by the user.
-				if exists(other.path("vendor/modules.txt")) && !exists(other.path("go.work")) {
-					u.todo = append(u.todo, fmt.Sprintf("%s: this directory still contains the previous version of Wherry: "+
-						"run `GOWORK=off go -C %s mod vendor`", other.path("vendor"), tool.Quote(other.dir)))
-				}
-			}
-			return u.moveExactly(ctx, u.to)
-		})
-	}, others...)
+// moveModules moves the other modules of the workspace to u.to, and then the project itself. Only
+// the project's to-do list is printed, so it gets the reminders about the others' vendor
+// directories. Their own to-do lists are not used.
+func (u *upgrade) moveModules(ctx context.Context, others []*project) error {
+	for _, other := range others {
+		u.say("%s is in the same workspace, so it is updated too.", other.dir)
+		if err := other.moveExactly(ctx, u.to); err != nil {
+			return err
+		}
+
+		// A vendor directory next to go.work is left to withFreshVendor. Any other has to be
+		// updated by the user.
+		if exists(other.path("vendor/modules.txt")) && !exists(other.path("go.work")) {
+			u.todo = append(u.todo, fmt.Sprintf("%s: this directory still contains the previous version of Wherry: "+
+				"run `GOWORK=off go -C %s mod vendor`", other.path("vendor"), tool.Quote(other.dir)))
+		}
+	}
+	return u.moveExactly(ctx, u.to)
 }
 
 // moveExactly is like move, but always runs go mod tidy, and fails if a library forces a later

@@ -31,10 +31,10 @@ type Scaffold interface {
 func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, query string, scaffold Scaffold) error {
 	u, err := prepareUpgrade(ctx, out, command, scaffold.Dir(), query)
 	switch {
+	case errors.Is(err, errAlreadyNewer):
+		return errors.New("this command's scaffold is older than the project's version of Wherry: install a newer command")
 	case err != nil:
 		return err
-	case u == nil: // the project already uses a newer version
-		return errors.New("this command's scaffold is older than the project's version of Wherry: install a newer command")
 	case !u.to.Same(command):
 		return fmt.Errorf("nothing was changed: this command contains the scaffold from Wherry %s. "+
 			"To get the scaffold from Wherry %s, install that version of the wherry command, and try again", command, u.to)
