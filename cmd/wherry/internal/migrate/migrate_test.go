@@ -70,6 +70,23 @@ func TestLayoutOfGoModStays(t *testing.T) {
 	}
 }
 
+// go mod tidy can add a Kubernetes module at the old version that a library requires. The migration
+// must raise that module too, because it does not compile with the new client-go.
+func TestKubernetesModuleThatTidyAdds(t *testing.T) {
+	proxy := setUpProxy(t)
+	addToProxy(t, proxy, "example.com/helped@v1.0.0", files{
+		"go.mod": "module example.com/helped\ngo 1.24.0\nrequire k8s.io/component-helpers v0.36.0\n",
+		"x.go":   `package x; import _ "k8s.io/component-helpers"`,
+	})
+	dir := newOperator(t, t.TempDir())
+	importAndTidy(t, dir, "example.com/helped")
+	runGo(t, dir, "mod edit -droprequire k8s.io/component-helpers")
+
+	mustMigrate(t, newCheckout(t, t.TempDir()), dir)
+
+	wantContains(t, readGoMod(t, dir), "component-helpers v0.37.0")
+}
+
 // Manual edits in the vendor directory are never lost.
 func TestEditsInVendor(t *testing.T) {
 	setUpProxy(t)
