@@ -21,36 +21,83 @@ import (
 //
 // For any other code, it returns false.
 func (f *File) repeatingChecked(ref Reference, otherFunc string) (edit, bool) {
-	// The reference must be called, in a statement that is directly inside a block.
-	call, isCall := ref.stack[len(ref.stack)-1].(*ast.CallExpr)
-	statement, isStatement := statementOf(ref.stack).(ast.Stmt)
-	if !isCall || !isStatement || call.Fun != ref.selector {
-		return edit{}, false
-	}
-	block, inBlock := ref.stack[slices.Index(ref.stack, ast.Node(statement))-1].(*ast.BlockStmt)
-	if !inBlock {
+	call := ref.call()
+	statement, block := ref.statementInBlock()
+	if call == nil || block == nil {
 		return edit{}, false
 	}
 
 	newLine := "\n" + f.indent(statement)
-	newStatement := strings.Replace(f.source(statement), f.source(ref.selector), otherFunc, 1) + newLine
-	switch callParent := ref.stack[len(ref.stack)-2].(type) {
-	case *ast.CallExpr:
-		_, isExprStmt := statement.(*ast.ExprStmt)
-		return f.inserting(statement.Pos(), newStatement), isExprStmt && lastName(callParent.Fun) == "Expect"
-	case *ast.AssignStmt:
-		nextStatements, variable := block.List[slices.Index(block.List, statement)+1:], f.source(callParent.Lhs[0])
-		if len(callParent.Lhs) == 1 && len(nextStatements) > 0 && checksError(nextStatements[0], variable) {
-			// The new statement comes first and keeps any :=, so the original call becomes a plain
-			// assignment.
-			return f.replacing(statement, newStatement+f.source(nextStatements[0])+newLine+variable+" = "+f.source(call)), true
-		}
+	newStatement := strings.Replace(f.source(statement), f.source(ref.selector), otherFunc, 1)
+
+	// The stack ends with the call, and the node before that uses the call's result.
+	resultUser := ref.stack[len(ref.stack)-2]
+	if isGomegaAssertion(statement, resultUser) {
+		return f.inserting(statement.Pos(), newStatement+newLine), true
 	}
-	return edit{}, false
+
+	assignment, isAssignment := resultUser.(*ast.AssignStmt)
+	if !isAssignment || len(assignment.Lhs) != 1 {
+		return edit{}, false
+	}
+	variable := f.source(assignment.Lhs[0])
+	check := statementAfter(statement, block)
+	if !checksError(check, variable) {
+		return edit{}, false
+	}
+
+	// The new statement comes first and keeps any :=, so the original call becomes a plain
+	// assignment. The original check stays behind it.
+	originalCall := variable + " = " + f.source(call)
+	lines := []string{newStatement, f.source(check), originalCall}
+	return f.replacing(statement, strings.Join(lines, newLine)), true
+}
+
+// call returns the expression that calls the referenced function, or nil if it is not called.
+func (r Reference) call() *ast.CallExpr {
+	call, isCall := r.stack[len(r.stack)-1].(*ast.CallExpr)
+	if !isCall || call.Fun != r.selector {
+		return nil
+	}
+	return call
+}
+
+// statementInBlock returns the innermost statement around the reference, and the block that has it
+// in its list. Both are nil if there is no such block, as in a case clause or outside a function.
+func (r Reference) statementInBlock() (ast.Stmt, *ast.BlockStmt) {
+	statement, isStatement := statementOf(r.stack).(ast.Stmt)
+	if !isStatement {
+		return nil, nil
+	}
+
+	depth := slices.Index(r.stack, ast.Node(statement))
+	block, inBlock := r.stack[depth-1].(*ast.BlockStmt)
+	if !inBlock {
+		return nil, nil
+	}
+	return statement, block
+}
+
+// statementAfter returns the statement that follows statement in block, or nil if it is the last.
+func statementAfter(statement ast.Stmt, block *ast.BlockStmt) ast.Stmt {
+	next := slices.Index(block.List, statement) + 1
+	if next == len(block.List) {
+		return nil
+	}
+	return block.List[next]
+}
+
+// isGomegaAssertion reports whether node is a call of Expect, and statement, which contains node,
+// is only an expression.
+func isGomegaAssertion(statement ast.Stmt, node ast.Node) bool {
+	_, isExpression := statement.(*ast.ExprStmt)
+	call, isCall := node.(*ast.CallExpr)
+	return isExpression && isCall && lastName(call.Fun) == "Expect"
 }
 
 // checksError reports whether statement looks like a check of variable: either an if statement such
-// as "if err != nil { ... }", or a call that takes the variable as an argument.
+// as "if err != nil { ... }", or a call that takes the variable as an argument. It is false for
+// a nil statement.
 func checksError(statement ast.Stmt, variable string) bool {
 	isVariable := func(e ast.Expr) bool { return types.ExprString(e) == variable }
 	switch statement := statement.(type) {
