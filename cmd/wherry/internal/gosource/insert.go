@@ -108,19 +108,26 @@ func (s Snippet) insert(f *File, anchor ast.Node) error {
 			name = s.importName(f, pkg, name)
 			imports[pkg] = name
 		} else if r, hasRole := roles[name]; hasRole {
-			name = r.find(f, function, anchor.Pos(), name)
-			if name == "" {
+			variable, ok := r.find(f, function, anchor.Pos(), name)
+			if !ok {
 				return s.refusal("%s: cannot determine which variable is %s; name it %s, as in this code",
 					place, r.description, t.text)
 			}
+			name = variable
 		}
 		code = code[:t.offset] + name + code[t.offset+len(t.text):]
 	}
 
-	code = withoutPresent(f, anchor, code)
-	if code == "" {
+	// Go code is inserted as a whole or not at all, but markers are inserted one by one.
+	if onlyComments := len(words(code)) == 0; onlyComments {
+		code = withoutPresentMarkers(f, code)
+		if code == "" {
+			return nil
+		}
+	} else if containsCode(f, anchor, code) {
 		return nil
 	}
+
 	if strings.HasPrefix(code, "if err") && !returnsOnlyError(function) {
 		return s.refusal("%s: the function must return only an error; "+
 			"move the marker into such a function, where the following code should go", place)
@@ -156,25 +163,26 @@ func freeNames(code string) (names []scanned) {
 	return names
 }
 
-// withoutPresent returns the part of code that f does not contain yet.
-//
-// Go code is all or nothing: the result is "" if the declaration around anchor already contains the
-// same tokens. If code consists only of comments, just the markers that f has are dropped.
-func withoutPresent(f *File, anchor ast.Node, code string) string {
-	if tokens := words(code); len(tokens) > 0 {
-		for _, declaration := range f.syntax.Decls {
-			existingCode := strings.Join(words(f.source(declaration)), " ") + " "
-			if contains(declaration, anchor.Pos()) && strings.Contains(existingCode, " "+strings.Join(tokens, " ")+" ") {
-				return ""
-			}
+// containsCode reports whether the declaration around anchor already contains the tokens of code.
+func containsCode(f *File, anchor ast.Node, code string) bool {
+	// The spaces keep the first and the last token from matching a part of a longer one.
+	wanted := " " + strings.Join(words(code), " ") + " "
+	for _, declaration := range f.syntax.Decls {
+		existing := strings.Join(words(f.source(declaration)), " ") + " "
+		if contains(declaration, anchor.Pos()) && strings.Contains(existing, wanted) {
+			return true
 		}
-		return code
 	}
+	return false
+}
 
+// withoutPresentMarkers returns the lines of comments, except for the markers that f already has.
+func withoutPresentMarkers(f *File, comments string) string {
 	newLines := ""
-	for line := range strings.Lines(code) {
+	for line := range strings.Lines(comments) {
 		marker := markerText(&ast.Comment{Text: strings.TrimSpace(line)})
-		if marker == "" || !slices.ContainsFunc(f.comments(), func(c *ast.Comment) bool { return markerText(c) == marker }) {
+		isPresent := marker != "" && slices.ContainsFunc(f.comments(), func(c *ast.Comment) bool { return markerText(c) == marker })
+		if !isPresent {
 			newLines += line
 		}
 	}
@@ -210,42 +218,58 @@ func returnsOnlyError(function ast.Node) bool {
 // find returns the expression that has the role at pos, which is inside function.
 //
 // A variable that is named like the placeholder wins. Otherwise find looks for candidates in the
-// function and, if it has none, in the whole file. It returns "" unless there is exactly one,
+// function and, if it has none, in the whole file. It reports false unless there is exactly one,
 // because a guess could compile and still be wrong.
-func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string) string {
-	lookup := func(name string) types.Object {
-		_, object := f.scope.Innermost(pos).LookupParent(name, pos)
-		return object
-	}
-
+func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string) (expression string, ok bool) {
 	if function == nil {
-		return ""
+		return "", false
 	}
-	if _, isVariable := lookup(placeholder).(*types.Var); isVariable {
-		return placeholder
+	if _, isVariable := f.lookUp(placeholder, pos).(*types.Var); isVariable {
+		return placeholder, true
 	}
 
-	for _, searchRoot := range []ast.Node{function, f.syntax} {
-		candidates := map[string]bool{}
-		for node := range ast.Preorder(searchRoot) {
-			candidate := r.candidate(node)
-			// The candidate's name must mean the same variable at pos. For a variable that is
-			// declared in another file, both sides are nil, so it is accepted too.
-			if root := rootOf(candidate); root != nil && f.info.ObjectOf(root) == lookup(root.Name) {
-				candidates[types.ExprString(candidate)] = true
-			}
+	candidates := r.candidatesIn(f, function, pos)
+	if len(candidates) == 0 {
+		candidates = r.candidatesIn(f, f.syntax, pos)
+	}
+
+	switch {
+	case slices.Contains(candidates, placeholder):
+		return placeholder, true
+	case len(candidates) == 1:
+		return candidates[0], true
+	default:
+		return "", false
+	}
+}
+
+// candidatesIn returns the distinct expressions that have the role anywhere in tree, and whose
+// variable has the same meaning at pos.
+func (r role) candidatesIn(f *File, tree ast.Node, pos token.Pos) (candidates []string) {
+	for node := range ast.Preorder(tree) {
+		candidate := r.candidate(node)
+		variable := rootOf(candidate)
+		if variable == nil {
+			continue
 		}
 
-		switch {
-		case candidates[placeholder]:
-			return placeholder
-		case len(candidates) == 1:
-			return slices.Collect(maps.Keys(candidates))[0]
-		case len(candidates) > 1:
-			return ""
+		// Only this file is type-checked, so a variable from another file has no object.
+		atCandidate, atPos := f.info.ObjectOf(variable), f.lookUp(variable.Name, pos)
+		isFromOtherFile := atCandidate == nil && atPos == nil
+		isInScope := atCandidate != nil && atCandidate == atPos
+
+		text := types.ExprString(candidate)
+		if (isFromOtherFile || isInScope) && !slices.Contains(candidates, text) {
+			candidates = append(candidates, text)
 		}
 	}
-	return ""
+	return candidates
+}
+
+// lookUp returns the object that name refers to at pos, or nil if it is unknown in this file.
+func (f *File) lookUp(name string, pos token.Pos) types.Object {
+	_, object := f.scope.Innermost(pos).LookupParent(name, pos)
+	return object
 }
 
 // candidate returns the expression that node uses or declares in this role, or nil.
