@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/modfile"
@@ -37,10 +38,13 @@ type probe struct {
 	files   *draft.Draft
 	tempDir string
 	pkg     string // the import path of the package
-	query   string // pkg, followed by @VERSION if the user has given one
+	query   string // pkg, followed by @VERSION if hasVersion is set
+	// hasVersion is set if the user has chosen a version of the package's module.
+	hasVersion bool
 
+	// workspace is the project's workspace, whether or not pkg comes from it.
 	workspace tool.Workspace
-	// fromWorkspace is set if pkg belongs to a module of the workspace. go.mod and go.sum then need
+	// fromWorkspace is set if pkg belongs to a module of that workspace. go.mod and go.sum then need
 	// no change.
 	fromWorkspace bool
 }
@@ -55,7 +59,7 @@ type probed struct {
 // probePackage downloads the module of the package that query names, and returns the kinds in that
 // package. It updates go.mod and go.sum in the draft.
 func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, query string) (result probed, err error) {
-	pkg, _, _ := strings.Cut(query, "@")
+	pkg, _, hasVersion := strings.Cut(query, "@")
 	err = module.CheckImportPath(pkg)
 	if err != nil {
 		return result, fmt.Errorf("--package %q is not an import path: %w", pkg, errors.Unwrap(err))
@@ -71,8 +75,9 @@ func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, q
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tempDir)) }()
 
-	p := probe{files: files, tempDir: tempDir, pkg: pkg, query: query, workspace: tool.FindWorkspace(ctx, files.Dir)}
-	if p.workspace.InUse && query == pkg {
+	p := probe{files: files, tempDir: tempDir, pkg: pkg, query: query, hasVersion: hasVersion}
+	p.workspace = tool.FindWorkspace(ctx, files.Dir)
+	if p.workspace.InUse && !hasVersion {
 		// An error means that the package still has to be downloaded.
 		isMain, _ := tool.RunInWorkspace(ctx, files.Dir, "go", "list", "-find", "-f", "{{.Module.Main}}", pkg)
 		p.fromWorkspace = isMain == "true"
@@ -92,7 +97,7 @@ func (p probe) run(ctx context.Context) (result probed, err error) {
 			"such as MODULE/api/v1, or choose a version of its module with @VERSION\n%w", p.query, err)
 	}
 
-	output, err := p.goCommand(ctx, []string{"run", "-mod=mod"}, probeFolder)
+	output, err := p.runProgram(ctx)
 	if err != nil {
 		return result, fmt.Errorf("the package %s in %s must compile with this project's modules, and export AddToScheme; "+
 			"choose another version with @VERSION\n%w", p.pkg, result.module, err)
@@ -108,7 +113,7 @@ func (p probe) run(ctx context.Context) (result probed, err error) {
 
 	goModAdvice, err := p.keepModules()
 	versionAdvice := "The kind comes from " + result.module + "."
-	if p.query == p.pkg && !p.fromWorkspace {
+	if !p.hasVersion && !p.fromWorkspace {
 		versionAdvice += " If you want another version, run: go get " + p.pkg + "@VERSION"
 	}
 	result.advice = append([]string{versionAdvice}, goModAdvice...)
@@ -133,23 +138,39 @@ func (p probe) write() error {
 	return errors.Join(errs...)
 }
 
-// goCommand runs the go command with the overlay and the copy of go.mod. verb is the subcommand
-// with its flags.
-func (p probe) goCommand(ctx context.Context, verb []string, args ...string) (string, error) {
-	flags := append(verb, "-modfile="+filepath.Join(p.tempDir, "go.mod"), "-overlay="+filepath.Join(p.tempDir, "overlay.json"))
-	run := tool.Run
-	if p.fromWorkspace {
-		// A workspace allows neither -mod=mod nor -modfile, so keep only -overlay.
-		run, flags = tool.RunInWorkspace, []string{verb[0], flags[len(flags)-1]}
+// runProgram builds and runs the probe's source, and returns what it prints.
+func (p probe) runProgram(ctx context.Context) (string, error) {
+	if !p.fromWorkspace {
+		return p.goInModule(ctx, []string{"run", "-mod=mod"}, probeFolder)
 	}
 
-	output, err := run(ctx, p.files.Dir, "go", append(flags, args...)...)
+	// A workspace allows neither -mod=mod nor -modfile.
+	output, err := tool.RunInWorkspace(ctx, p.files.Dir, "go", "run", p.overlayFlag(), probeFolder)
 	if err != nil {
-		// Drop the error's first line. It is the command line, which is full of temporary paths.
-		_, stderr, _ := strings.Cut(err.Error(), "\n")
-		return "", errors.New(cmp.Or(stderr, err.Error()))
+		return "", withoutCommandLine(err)
 	}
 	return output, nil
+}
+
+// goInModule runs the go command outside of any workspace, with the overlay and the copy of go.mod.
+// verb is the subcommand with its flags.
+func (p probe) goInModule(ctx context.Context, verb []string, args ...string) (string, error) {
+	flags := []string{"-modfile=" + filepath.Join(p.tempDir, "go.mod"), p.overlayFlag()}
+	output, err := tool.Run(ctx, p.files.Dir, "go", slices.Concat(verb, flags, args)...)
+	if err != nil {
+		return "", withoutCommandLine(err)
+	}
+	return output, nil
+}
+
+// overlayFlag returns the flag that makes the go command see the probe's source in probeFolder.
+func (p probe) overlayFlag() string { return "-overlay=" + filepath.Join(p.tempDir, "overlay.json") }
+
+// withoutCommandLine drops the first line from an error of the go command, unless that is all there
+// is. It is the command line, which is full of temporary paths.
+func withoutCommandLine(err error) error {
+	_, stderr, _ := strings.Cut(err.Error(), "\n")
+	return errors.New(cmp.Or(stderr, err.Error()))
 }
 
 // download adds the package's module to the copy of go.mod, and returns a description of the
@@ -161,8 +182,8 @@ func (p probe) download(ctx context.Context) (string, error) {
 
 	// Run go get only for an explicit version. Without one, it would upgrade a module that the
 	// project already requires.
-	if p.query != p.pkg {
-		_, err := p.goCommand(ctx, []string{"get"}, p.query)
+	if p.hasVersion {
+		_, err := p.goInModule(ctx, []string{"get"}, p.query)
 		if err != nil {
 			return "", err
 		}
@@ -174,7 +195,7 @@ func (p probe) download(ctx context.Context) (string, error) {
 	if p.workspace.InUse {
 		verb, args = []string{"list", "-mod=mod", "-deps"}, []string{probeFolder}
 	}
-	_, err := p.goCommand(ctx, verb, args...)
+	_, err := p.goInModule(ctx, verb, args...)
 	if err != nil {
 		return "", err
 	}
@@ -182,7 +203,7 @@ func (p probe) download(ctx context.Context) (string, error) {
 	// This prints, for example, "example.com/m v1.2.0 of March 2026".
 	const moduleFormat = `{{with .Module}}{{.Path}}{{with .Replace}} => {{.Path}}{{end}}{{with or .Replace .}}` +
 		`{{with .Version}} {{.}}{{end}}{{with .Time}} of {{.Format "January 2006"}}{{end}}{{end}}{{end}}`
-	return p.goCommand(ctx, []string{"list", "-e", "-mod=mod"}, "-f", moduleFormat, p.pkg)
+	return p.goInModule(ctx, []string{"list", "-e", "-mod=mod"}, "-f", moduleFormat, p.pkg)
 }
 
 // keepModules writes the updated copies of go.mod and go.sum into the draft. The advice lists the
