@@ -4,7 +4,6 @@
 package versions
 
 import (
-	"cmp"
 	"slices"
 
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
@@ -19,10 +18,8 @@ func swapEntries(entries []resource.Resource, from, to resource.GVK, keepWebhook
 		old.Controller, old.Controllers = false, nil
 	}
 
-	if oldWebhooks := old.Webhooks; oldWebhooks != nil && !keepWebhooks {
-		promotedWebhooks := cmp.Or(promoted.Webhooks, &resource.Webhooks{})
-		promoted.Webhooks = withAdmission(*promotedWebhooks, *oldWebhooks)
-		old.Webhooks = withAdmission(*oldWebhooks, resource.Webhooks{})
+	if old.Webhooks != nil && !keepWebhooks {
+		moveAdmission(old, promoted)
 	}
 
 	// The two entries trade places, because a new kind gets the version of the first entry.
@@ -34,15 +31,16 @@ func swapEntries(entries []resource.Resource, from, to resource.GVK, keepWebhook
 // version becomes the hub.
 func withoutEntry(entries []resource.Resource, old resource.Resource, stored resource.GVK) []resource.Resource {
 	if old.HasConversionWebhook() {
-		hub := entry(entries, stored)
-		hub.Webhooks = withAdmission(*old.Webhooks, *cmp.Or(hub.Webhooks, &resource.Webhooks{}))
+		copyConversion(&old, entry(entries, stored))
 	}
 
 	entries = slices.DeleteFunc(entries, func(r resource.Resource) bool { return r.IsEqualTo(old.GVK) })
 
 	// The hub must list neither the removed version nor itself as a spoke.
-	for _, r := range entries {
-		if r.Kind == old.Kind && r.QualifiedGroup() == old.QualifiedGroup() && r.HasConversionWebhook() {
+	for i := range entries {
+		r := &entries[i]
+		isHub := r.Kind == old.Kind && r.QualifiedGroup() == old.QualifiedGroup() && r.HasConversionWebhook()
+		if isHub {
 			r.Webhooks.Spoke = slices.DeleteFunc(r.Webhooks.Spoke, func(v string) bool { return v == old.Version || v == r.Version })
 		}
 	}
@@ -54,13 +52,39 @@ func entry(entries []resource.Resource, gvk resource.GVK) *resource.Resource {
 	return &entries[slices.IndexFunc(entries, func(r resource.Resource) bool { return r.IsEqualTo(gvk) })]
 }
 
-// withAdmission combines the conversion settings of its first argument with the defaulting and
-// validation settings of its second. It returns nil if the result has no webhook.
-func withAdmission(conversion, admission resource.Webhooks) *resource.Webhooks {
-	admission.WebhookVersion = "v1"
-	admission.Conversion, admission.Spoke = conversion.Conversion, conversion.Spoke
-	if !admission.Conversion && !admission.Defaulting && !admission.Validation {
-		return nil
+// moveAdmission moves the defaulting and validation settings from one entry to another. Each entry
+// keeps its own conversion settings.
+func moveAdmission(from, to *resource.Resource) {
+	source, target := webhooksOf(from), webhooksOf(to)
+	target.Defaulting, target.DefaultingPath = source.Defaulting, source.DefaultingPath
+	target.Validation, target.ValidationPath = source.Validation, source.ValidationPath
+
+	setWebhooks(to, target)
+	setWebhooks(from, resource.Webhooks{Conversion: source.Conversion, Spoke: source.Spoke})
+}
+
+// copyConversion copies the conversion settings from one entry to another, which keeps its own
+// defaulting and validation settings.
+func copyConversion(from, to *resource.Resource) {
+	source, target := webhooksOf(from), webhooksOf(to)
+	target.Conversion, target.Spoke = source.Conversion, source.Spoke
+	setWebhooks(to, target)
+}
+
+// webhooksOf returns a copy of the entry's webhook settings, which is zero if it has none.
+func webhooksOf(r *resource.Resource) resource.Webhooks {
+	if r.Webhooks == nil {
+		return resource.Webhooks{}
 	}
-	return &admission
+	return *r.Webhooks
+}
+
+// setWebhooks replaces the entry's webhook settings, or removes them if they enable no webhook.
+func setWebhooks(r *resource.Resource, webhooks resource.Webhooks) {
+	if !webhooks.Conversion && !webhooks.Defaulting && !webhooks.Validation {
+		r.Webhooks = nil
+		return
+	}
+	webhooks.WebhookVersion = "v1"
+	r.Webhooks = &webhooks
 }
