@@ -31,29 +31,39 @@ type sample struct {
 }
 
 // withSample is like p.Values, but also finds a sample that the user has renamed. If the usual file
-// is missing, it looks for one whose objects of r's group all have r's kind and version, and takes
-// that file if there is exactly one.
+// is missing, it takes the file for which isSampleOf holds, provided that there is exactly one.
 func withSample(p *project.Project, r resource.Resource) project.Values {
 	v := p.Values(r)
 	if p.Files.Has(v.SampleFile()) {
 		return v
 	}
 
+	var candidates []string
 	names, _ := p.Files.List(project.Samples) // treat an unreadable directory as empty
-	names = slices.DeleteFunc(names, func(name string) bool {
+	for _, name := range names {
 		file, err := p.ReadYAML(name)
-		if err != nil || !isManifest(name) {
-			return true
+		if err == nil && isManifest(name) && isSampleOf(file, v) {
+			candidates = append(candidates, name)
 		}
-		s := sample{file, v}
-		isOther := func(o yamlsource.Object) bool { return strings.HasPrefix(o.APIVersion, v.Group+"/") && !s.isOwn(o) }
-		return len(s.own()) == 0 || slices.ContainsFunc(s.Objects(), isOther)
-	})
+	}
 
-	if len(names) == 1 {
-		v.Sample = path.Base(names[0])
+	if len(candidates) == 1 {
+		v.Sample = path.Base(candidates[0])
 	}
 	return v
+}
+
+// isSampleOf reports whether file has objects of v's kind and version, and no objects of another
+// kind or version in v's API group.
+func isSampleOf(file *yamlsource.File, v project.Values) bool {
+	s := sample{file, v}
+	for _, o := range s.Objects() {
+		inGroup := strings.HasPrefix(o.APIVersion, v.Group+"/")
+		if inGroup && !s.isOwn(o) {
+			return false
+		}
+	}
+	return len(s.own()) > 0
 }
 
 func readSample(p *project.Project, v project.Values) (sample, error) {
@@ -88,26 +98,46 @@ func (s sample) removeOthers() error {
 // copyOthersTo copies the other objects of s to dst, unless dst already has them. Those that
 // precede the first own object go to the start of dst, and the rest to its end.
 func (s sample) copyOthersTo(dst sample) error {
-	objects := s.Objects()
-	firstOwn := max(0, slices.IndexFunc(objects, s.isOwn))
-	// The leading objects are prepended one by one, so reversing them preserves their order.
-	slices.Reverse(objects[:firstOwn])
+	leading, trailing := s.others()
 
-	for i, o := range objects {
-		isSame := func(other yamlsource.Object) bool {
-			sameGroup := path.Dir(other.APIVersion) == path.Dir(o.APIVersion)
-			return sameGroup && other.Kind == o.Kind && other.Namespace == o.Namespace && other.Name == o.Name
-		}
-		if s.isOwn(o) || slices.ContainsFunc(dst.Objects(), isSame) {
+	// Each leading object is put in front of the previous one, so going backward keeps their order.
+	for _, o := range slices.Backward(leading) {
+		if dst.has(o) {
 			continue
 		}
+		if err := o.CopyTo(dst.File, true); err != nil {
+			return err
+		}
+	}
 
-		err := o.CopyTo(dst.File, i < firstOwn)
-		if err != nil {
+	for _, o := range trailing {
+		if dst.has(o) {
+			continue
+		}
+		if err := o.CopyTo(dst.File, false); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// others returns the other objects of s: those that precede the first own object, and the rest. In
+// a sample without own objects, all are trailing.
+func (s sample) others() (leading, trailing []yamlsource.Object) {
+	objects := s.Objects()
+	firstOwn := slices.IndexFunc(objects, s.isOwn)
+	if firstOwn < 0 {
+		return nil, objects
+	}
+	return objects[:firstOwn], slices.DeleteFunc(objects[firstOwn:], s.isOwn)
+}
+
+// has reports whether s contains the object o, in any version of its API group.
+func (s sample) has(o yamlsource.Object) bool {
+	return slices.ContainsFunc(s.Objects(), func(other yamlsource.Object) bool {
+		sameGroup := path.Dir(other.APIVersion) == path.Dir(o.APIVersion)
+		return sameGroup && other.Kind == o.Kind && other.Namespace == o.Namespace && other.Name == o.Name
+	})
 }
 
 // nameOfCopy returns the name that an object gets in the sample of another version.
@@ -171,24 +201,34 @@ func swapSamples(p *project.Project, from, to project.Values) (advice string, er
 		return "", err
 	}
 
-	name, renamed := old.own()[0].Name, false
-	err = inOrder(
-		func() (err error) { renamed, err = swapNames(old, promoted); return err },
-		func() error { return old.copyOthersTo(promoted) },
-		old.removeOthers,
-	)
+	renameAdvice := fmt.Sprintf("The tests now read %s. "+
+		"If they expect the name %s, use that name for the %s in that file, and rename the one in %s.",
+		promoted.Name, old.own()[0].Name, to.Kind, old.Name)
 
-	// A failed edit only results in advice, and does not stop the promotion.
-	if err != nil || !renamed {
-		advice = fmt.Sprintf("The tests now read %s. "+
-			"If they expect the name %s, use that name for the %s in that file, and rename the one in %s.",
-			promoted.Name, name, to.Kind, old.Name)
+	renamed, editErr := swapContents(old, promoted)
+	if editErr != nil {
+		return renameAdvice, nil // a sample that cannot be edited does not stop the promotion
 	}
-	if err == nil {
-		p.Files.Write(old.Name, old.Bytes())
-		p.Files.Write(promoted.Name, promoted.Bytes())
+
+	p.Files.Write(old.Name, old.Bytes())
+	p.Files.Write(promoted.Name, promoted.Bytes())
+	if !renamed {
+		return renameAdvice, nil
 	}
-	return advice, nil
+	return "", nil
+}
+
+// swapContents makes the edits of swapSamples in memory, and reports whether it renamed any object.
+func swapContents(old, promoted sample) (renamed bool, err error) {
+	renamed, err = swapNames(old, promoted)
+	if err != nil {
+		return false, err
+	}
+	err = old.copyOthersTo(promoted)
+	if err != nil {
+		return false, err
+	}
+	return renamed, old.removeOthers()
 }
 
 // swapNames gives each copy in promoted the name of its original in old, and appends the old
