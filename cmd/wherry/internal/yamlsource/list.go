@@ -61,7 +61,11 @@ func (l List) Insert(index int, item string) error {
 	case list.Kind != yaml.SequenceNode:
 		return l.file.noPlace()
 	case isFlow(list):
-		newText = insertInBrackets(text, list, index, inFlowStyle(node))
+		edited, ok := insertInBrackets(text, list, index, inFlowStyle(node))
+		if !ok {
+			return l.file.noPlace()
+		}
+		newText = edited
 	case index == 0:
 		first, _ := text.itemLines(list.Content[0])
 		newText = text.withLines(text.lineStart(first), indented(item, text.indent(first)))
@@ -89,17 +93,22 @@ func parseItem(item string) (*yaml.Node, error) {
 func (l List) withFirstItem(null *yaml.Node, item string, node *yaml.Node) string {
 	text, root, pos := source(l.file.text), l.file.documents[l.document], l.position()
 	key := root.Content[pos[len(pos)-1]-1] // a key directly precedes its value
+	flowList := "[" + inFlowStyle(node) + "]"
 
 	// An explicit null or ~ is replaced with [item].
 	if null.Value != "" {
 		start := text.offset(null)
-		return string(text[:start]) + "[" + inFlowStyle(node) + "]" + strings.TrimPrefix(string(text[start:]), null.Value)
+		beforeNull := string(text[:start])
+		afterNull := strings.TrimPrefix(string(text[start:]), null.Value)
+		return beforeNull + flowList + afterNull
 	}
 
 	// Inside braces, only flow style is allowed.
 	if isFlow(root) {
-		before, after, _ := strings.Cut(string(text[text.offset(key):]), ":")
-		return string(text[:text.offset(key)]) + before + ": [" + inFlowStyle(node) + "]" + strings.TrimLeft(after, " ")
+		start := text.offset(key)
+		beforeKey := string(text[:start])
+		keyText, afterColon, _ := strings.Cut(string(text[start:]), ":")
+		return beforeKey + keyText + ": " + flowList + strings.TrimLeft(afterColon, " ")
 	}
 
 	// Otherwise use block style, indented like the document's other lists.
@@ -120,40 +129,57 @@ func inFlowStyle(item *yaml.Node) string {
 }
 
 // insertInBrackets returns text with item inserted into a flow-style list, such as [a, b]. If the
-// existing items are on separate lines, the new one gets its own line too.
-func insertInBrackets(text source, list *yaml.Node, index int, item string) string {
+// existing items are on separate lines, the new one gets its own line too. It reports false if it
+// cannot find the place in the text.
+func insertInBrackets(text source, list *yaml.Node, index int, item string) (newText string, ok bool) {
 	if len(list.Content) == 0 {
-		before, after, _ := strings.Cut(string(text[text.offset(list):]), "[")
-		return string(text[:text.offset(list)]) + before + "[" + item + after
-	}
-
-	// Insert before an existing item.
-	if index < len(list.Content) {
-		next, separator := list.Content[index], ", "
-		if text.beginsLine(next) {
-			separator = ",\n" + strings.Repeat(" ", next.Column-1)
+		// The node begins before its bracket if it has an anchor or a tag.
+		start := text.offset(list)
+		bracket := strings.Index(string(text[start:]), "[")
+		if bracket < 0 {
+			return "", false
 		}
-		return string(text[:text.offset(next)]) + item + separator + string(text[text.offset(next):])
+		return text.with(start+bracket+1, item), true
 	}
 
-	// Append after the last item.
-	last := list.Content[index-1]
+	if index == len(list.Content) {
+		return appendInBrackets(text, list.Content[index-1], item)
+	}
+
+	next, separator := list.Content[index], ", "
+	if text.beginsLine(next) {
+		separator = ",\n" + strings.Repeat(" ", next.Column-1)
+	}
+	return text.with(text.offset(next), item+separator), true
+}
+
+// appendInBrackets is like insertInBrackets for the end of a list whose last item is last.
+func appendInBrackets(text source, last *yaml.Node, item string) (newText string, ok bool) {
 	_, end := text.span(last)
 	if end < 0 {
-		return string(text) // File.replace rejects the unchanged text
+		return "", false
 	}
 
 	nextLine := text.lineStart(text.lineOf(end) + 1)
-	rest, hasComma := strings.CutPrefix(strings.TrimSpace(string(text[end:nextLine])), ",")
-	rest = strings.TrimSpace(rest)
-	switch endsLine := rest == "" || strings.HasPrefix(rest, "#"); {
-	case !text.beginsLine(last) || !endsLine: // the last item shares its line
-		return string(text[:end]) + ", " + item + string(text[end:])
+	restOfLine := strings.TrimSpace(string(text[end:nextLine]))
+	restOfLine, hasComma := strings.CutPrefix(restOfLine, ",")
+	indent := last.Column - 1
+
+	switch {
+	case !text.beginsLine(last) || !isBlankOrComment(restOfLine): // the last item shares its line
+		return text.with(end, ", "+item), true
 	case hasComma: // one item per line, with a trailing comma
-		return text.withLines(nextLine, indented(item+",", last.Column-1))
+		return text.withLines(nextLine, indented(item+",", indent)), true
 	default: // one item per line, and the last one needs a comma now
-		return string(text[:end]) + "," + text[end:].withLines(nextLine-end, indented(item, last.Column-1))
+		withItem := source(text.withLines(nextLine, indented(item, indent)))
+		return withItem.with(end, ","), true
 	}
+}
+
+// isBlankOrComment reports whether the rest of a line has no data.
+func isBlankOrComment(restOfLine string) bool {
+	trimmed := strings.TrimSpace(restOfLine)
+	return trimmed == "" || strings.HasPrefix(trimmed, "#")
 }
 
 // Remove removes the item at index, with the comments inside it.
@@ -170,7 +196,11 @@ func (l List) Remove(index int) error {
 
 	newText := text.withoutLines(text.itemLines(list.Content[index]))
 	if isFlow(list) {
-		newText = removeInBrackets(text, list, index)
+		edited, ok := removeInBrackets(text, list, index)
+		if !ok {
+			return l.file.noPlace()
+		}
+		newText = edited
 	}
 
 	return l.file.replace(newText, func(stream *yaml.Node) {
@@ -183,27 +213,27 @@ func (l List) Remove(index int) error {
 	})
 }
 
-// removeInBrackets returns text without the item at index of a flow-style list.
-func removeInBrackets(text source, list *yaml.Node, index int) string {
+// removeInBrackets returns text without the item at index of a flow-style list. It reports false if
+// it cannot find the end of the item in the text.
+func removeInBrackets(text source, list *yaml.Node, index int) (newText string, ok bool) {
 	item := list.Content[index]
 	start, end := text.span(item)
 	if end < 0 {
-		return string(text) // File.replace rejects the unchanged text
+		return "", false
 	}
 
-	before := string(text[:start])
-	after, hasComma := strings.CutPrefix(strings.TrimLeft(string(text[end:]), " "), ",")
-	rest, _, _ := strings.Cut(after, "\n")
-	rest = strings.TrimSpace(rest)
+	before, after := string(text[:start]), string(text[end:])
+	afterComma, hasComma := strings.CutPrefix(strings.TrimLeft(after, " "), ",")
+	restOfLine, _, _ := strings.Cut(afterComma, "\n")
 	switch {
-	case text.beginsLine(item) && (rest == "" || strings.HasPrefix(rest, "#")):
+	case text.beginsLine(item) && isBlankOrComment(restOfLine):
 		// The item is alone on its lines, apart from a comment.
-		return text.withoutLines(item.Line, text.lineOf(end))
+		return text.withoutLines(item.Line, text.lineOf(end)), true
 	case hasComma:
-		return before + strings.TrimLeft(after, " ")
+		return before + strings.TrimLeft(afterComma, " "), true
 	default:
 		// No comma follows the item, so remove the one before it.
-		return strings.TrimSuffix(strings.TrimRight(before, " "), ",") + string(text[end:])
+		return strings.TrimSuffix(strings.TrimRight(before, " "), ",") + after, true
 	}
 }
 

@@ -130,13 +130,18 @@ func isMarker(line, marker string) bool {
 	return strings.HasPrefix(line, marker) && strings.Fields(line)[0] == marker
 }
 
+// with returns the text with addition inserted at offset.
+func (s source) with(offset int, addition string) string {
+	return string(s[:offset]) + addition + string(s[offset:])
+}
+
 // withLines returns the text with whole lines inserted at offset, which must be the start of a line
 // or the end of the text.
 func (s source) withLines(offset int, lines string) string {
 	if offset > 0 && s[offset-1] != '\n' {
 		lines = "\n" + lines
 	}
-	return string(s[:offset]) + lines + string(s[offset:])
+	return s.with(offset, lines)
 }
 
 // withoutLines returns the text without the lines from first to last.
