@@ -43,10 +43,11 @@ var collisions = []struct{ file, text, advice string }{
 	},
 }
 
-// adviseOnCollisions adds the advice for each entry of collisions that this merge introduces.
-func (m *Merge) adviseOnCollisions() {
+// adviseOnCollisions adds the advice for each entry of collisions that the merged changes
+// introduce.
+func (m *Merge) adviseOnCollisions(merged *changeSet) {
 	for _, c := range collisions {
-		isNew := !bytes.Contains(m.base[c.file], []byte(c.text)) && bytes.Contains(m.fresh[c.file], []byte(c.text))
+		isNew := !bytes.Contains(merged.base[c.file], []byte(c.text)) && bytes.Contains(merged.fresh[c.file], []byte(c.text))
 		if isNew && m.project.Files.Has(c.file) {
 			m.advice = append(m.advice, c.advice)
 		}

@@ -44,52 +44,62 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
-// readRecord returns the record of the scaffold that the project last received. For a project
-// without a record, it takes the base from the first commit, and leaves Release empty.
-func (m *Merge) readRecord(ctx context.Context, repo repository) (scaffold.Record, error) {
-	record, err := scaffold.ReadRecord(m.project.Files)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
+// readRecord returns the record of the scaffold that the project last received. needsRewrite is set
+// if the project has no record in the current format. Without any record, the first commit serves
+// as the base, and the user gets advice about that.
+func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffold.Record, needsRewrite bool, err error) {
+	record, err = scaffold.ReadRecord(m.project.Files)
+	if errors.Is(err, fs.ErrNotExist) {
 		m.advice = append(m.advice, amendedAdvice)
-		record.Base, err = repo.firstCommit(ctx, m.project.Config.Name())
-	case err != nil:
-	case semver.Compare("v"+record.Release, "v"+origin.Number) > 0:
-		err = fmt.Errorf("the project's scaffold is from Wherry %s, and merging the one from Wherry %s would undo fixes: install a newer command",
-			record.Release, origin.Number)
-	case record.Release == scaffold.PlainRelease:
-		// This release was the first to write a record, and did not store the previous base. If it
-		// merged into this project, that base was the first commit.
-		record.Previous, err = repo.firstCommit(ctx, m.project.Config.Name())
-		if errors.Is(err, errNoBase) {
-			err = nil
-		}
+		base, err := repo.firstCommit(ctx, m.project.Config.Name())
+		return scaffold.Record{Base: base}, true, err
 	}
-	return record, err
+	if err != nil {
+		return scaffold.Record{}, false, err
+	}
+
+	if semver.Compare("v"+record.Release, "v"+origin.Number) > 0 {
+		return scaffold.Record{}, false, fmt.Errorf("the project's scaffold is from Wherry %s, "+
+			"and merging the one from Wherry %s would undo fixes: install a newer command", record.Release, origin.Number)
+	}
+	if record.Release != scaffold.PlainRelease {
+		return record, false, nil
+	}
+
+	// PlainRelease was the first to write a record, and did not store the previous base. If it
+	// merged into this project, that base was the first commit.
+	record.Previous, err = repo.firstCommit(ctx, m.project.Config.Name())
+	if errors.Is(err, errNoBase) {
+		return record, true, nil
+	}
+	return record, true, err
 }
 
-// chooseBase sets m.base and m.fresh, the old and new scaffolds of the merge. It also updates the
-// project's record, so that m.fresh is the base of the next merge.
-func (m *Merge) chooseBase(record scaffold.Record, scratch string) (err error) {
-	m.base = record.Base
-	if m.reviewLastMerge(record) {
-		m.base = record.Previous
+// resumeLastMerge returns the base to merge from, which depends on what became of the last merge.
+// If the user discarded it as a whole, its changes are merged again. Otherwise, those of them that
+// the project lacks are recorded as missed.
+func (m *Merge) resumeLastMerge(record scaffold.Record) scaffold.Base {
+	missed, discarded := m.reviewLastMerge(record)
+	if discarded {
 		m.advice = append(m.advice, "None of the changes from the last merge were found in the project, so they are being merged again.\n"+
 			"If you declined them on purpose, restore the files, and leave out --scaffold until the next release.")
+		return record.Previous
 	}
 
-	m.fresh, err = freshLike(m.base, scratch)
-	if err != nil {
-		return err
-	}
+	maps.Copy(m.missed, missed)
+	return record.Base
+}
 
+// updateRecord replaces the project's record, old, with one that makes m.fresh the base of the next
+// merge. If the scaffold is unchanged, it writes a record only if needsRewrite is set.
+func (m *Merge) updateRecord(old scaffold.Record, needsRewrite bool) {
+	scaffoldChanged := !maps.EqualFunc(old.Base, m.fresh, bytes.Equal)
 	switch {
-	case !maps.EqualFunc(record.Base, m.fresh, bytes.Equal):
+	case scaffoldChanged:
 		scaffold.Record{Base: m.fresh, Previous: m.base}.Write(m.project.Files)
-	case record.Release == "" || record.Release == scaffold.PlainRelease:
-		// The scaffold is unchanged, but the record is missing or in the old format.
-		scaffold.Record{Base: m.fresh, Previous: record.Previous}.Write(m.project.Files)
+	case needsRewrite:
+		scaffold.Record{Base: m.fresh, Previous: old.Previous}.Write(m.project.Files)
 	}
-	return nil
 }
 
 // conflictMarker matches the lines that mergeText writes around a conflict.

@@ -25,12 +25,12 @@ var (
 	dataForOperator = regexp.MustCompile(`(?m)^(export|(override +)?ARGS|run:|\t.*bin/run)[^#\n]*\bDATA\b`)
 )
 
-// keepOwnData removes the definition of DATA from the fresh Makefile if the project predates 0.9.0.
-// Such a project may already use that name in its Makefile, an included file or the environment.
+// withholdDataVariable withholds the definition of DATA from a project that predates 0.9.0. Such a
+// project may already use that name in its Makefile, an included file or the environment.
 //
 // Only an explicit make run DATA=DIR then moves the cluster's data. If the project already passes
 // DATA to the operator, that command has another meaning, and the data stays where it is.
-func (m *Merge) keepOwnData(base, fresh scaffold.Base) {
+func (m *Merge) withholdDataVariable(base, fresh scaffold.Base) {
 	const name = "Makefile"
 	own, err := m.project.Files.Read(name)
 	if err != nil || bytes.Contains(base[name], []byte(dataFromVariable)) || bytes.Contains(own, []byte(dataFromVariable)) {

@@ -15,5 +15,5 @@
 // missed.go), or that does not fit it (see checks.go and advice.go).
 //
 // Changing a template normally needs no change here. The exceptions are lines that wherry add
-// inserts, and lines that the user's code depends on. fixes.go has examples of both.
+// inserts (see fixes.go), and lines that the user's code depends on (see withhold.go).
 package rescaffold

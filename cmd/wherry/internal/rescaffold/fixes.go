@@ -11,12 +11,11 @@ import (
 	"strings"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// This file handles the scaffold changes that a plain three-way merge would get wrong. The keep
-// functions withhold a change, by making the old scaffold (base) and the new one (fresh) agree on
-// it. The fix methods apply a change directly. Hashes such as 71265eb identify early releases.
+// This file has the changes to the scaffold that also concern the files and lines that wherry add
+// has written, which a three-way merge would miss. Each fix takes its change out of the pending
+// ones, and applies it to the project directly. Hashes such as 64172a7 identify early releases.
 
 const (
 	mainFile   = project.Program + "/main.go"
@@ -25,126 +24,19 @@ const (
 	caBinding  = rbacConfig + "/webhook_ca_binding.yaml"
 )
 
-// ownLines match the lines of cmd/main.go that the user's reconcilers depend on, in the scaffolds
-// of all releases.
-var ownLines = []*regexp.Regexp{
-	// The fields of the reconciler, which include a Recorder in release 71265eb.
-	regexp.MustCompile(`\(&controller\.\w+Reconciler\{[^}]*\}`),
-	// The permission for that Recorder.
-	regexp.MustCompile(`(?m)^// What every operator needs.*\n// \+kubebuilder:rbac:.*resources=events.*$`),
-	// The client's cache options, which decide which writes are sent and which kinds are cached. A
-	// field index stops working if its kind is no longer cached.
-	regexp.MustCompile(`(?m)^(\t//.*\n)*\toptions\.Client\.Cache = .*$`),
-}
-
-// keepOwnLines copies the ownLines of fresh into base. The merge then sees no change in them, and
-// keeps the project's version.
-func keepOwnLines(base, fresh scaffold.Base) {
-	for _, pattern := range ownLines {
-		if text := pattern.Find(fresh[mainFile]); text != nil {
-			base[mainFile] = pattern.ReplaceAllLiteral(base[mainFile], text)
-		}
-	}
-}
-
-// coreGroup matches the import of the core API group in cmd/main.go, and its line in the scheme.
-var coreGroup = regexp.MustCompile(`(?m)^\t(corev1 "k8s.io/api/core/v1"|utilruntime\.Must\(corev1\.AddToScheme\(scheme\)\))\n`)
-
-// keepScheme withholds the core API group from a project of release 71265eb. If such a project
-// needs the group, it has added it elsewhere in the file, and a second import would not compile.
-func keepScheme(base, fresh scaffold.Base) {
-	if !coreGroup.Match(base[mainFile]) {
-		fresh[mainFile] = coreGroup.ReplaceAll(fresh[mainFile], nil)
-	}
-}
-
-// flagVariables matches the declarations of the flags' variables in cmd/main.go.
-var flagVariables = regexp.MustCompile(`\n\tvar hooks .*\n(\tvar .*\n)+`)
-
-// keepFlagVariables leaves those variables on one line in a project from before 0.13.0. Splitting
-// the line fixes nothing, and would conflict with edits of the cache options just above it.
-func keepFlagVariables(base, fresh scaffold.Base) {
-	const oneLine = "\thooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, \"\"\n"
-	if !flagVariables.Match(base[mainFile]) {
-		fresh[mainFile] = flagVariables.ReplaceAllLiteral(fresh[mainFile], []byte(oneLine))
-	}
-}
-
-// keepCPUUnlimited does not give a CPU limit to an operator that has run without one. The limit is
-// for namespaces with a quota, and could slow down a busy operator.
-func keepCPUUnlimited(base, fresh scaffold.Base) {
-	const name, limit = "config/manager/manager.yaml", `limits: {cpu: "1", `
-	if base[name] != nil && !bytes.Contains(base[name], []byte(limit)) {
-		fresh[name] = bytes.Replace(fresh[name], []byte(limit), []byte("limits: {"), 1)
-	}
-}
-
-// dockerfileNotice matches the comment that the Dockerfile begins with since release 0.16.0.
-var dockerfileNotice = regexp.MustCompile(`^# make image .*\n(#.*\n)*\n`)
-
-// keepDockerfileStart withholds dockerfileNotice if the user has changed how the file begins. A
-// comment is not worth a conflict, and Docker ignores a syntax directive that follows one.
-func (m *Merge) keepDockerfileStart(base, fresh scaffold.Base) {
-	const name = "Dockerfile"
-	own, _ := m.project.Files.Read(name) // a deleted file needs no notice either
-	if base[name] == nil || dockerfileNotice.Match(base[name]) || dockerfileNotice.Match(own) {
-		return
-	}
-
-	firstLine, _, _ := bytes.Cut(base[name], []byte("\n"))
-	ownFirstLine, _, _ := bytes.Cut(own, []byte("\n"))
-	if !bytes.Equal(ownFirstLine, firstLine) {
-		fresh[name] = dockerfileNotice.ReplaceAll(fresh[name], nil)
-	}
-}
-
-var (
-	// renderRecipe matches the recipe of make render, as its group.
-	renderRecipe = regexp.MustCompile(`(?m)^render:.*((?:\n\t.*)+\n)`)
-	// imageWarning matches the lines of that recipe that warn of an ignored IMG, since release 0.17.0.
-	imageWarning = regexp.MustCompile(`(?m)^\t.*hasPods = 1.*\n(\t.*\n)*?\t.*"cat >&2".*\n`)
-)
-
-// keepOwnRender withholds imageWarning if the user has edited the recipe. A warning is not worth a
-// conflict, and would be wrong for a recipe that sets the image in another way.
-func (m *Merge) keepOwnRender(base, fresh scaffold.Base) {
-	const name = "Makefile"
-	own, err := m.project.Files.Read(name)
-	if err != nil || imageWarning.Match(base[name]) || imageWarning.Match(own) {
-		return
-	}
-
-	if recipe := renderRecipe.FindSubmatch(base[name]); recipe != nil && !bytes.Contains(own, recipe[1]) {
-		fresh[name] = imageWarning.ReplaceAll(fresh[name], nil)
-	}
-}
-
-// scaleRule matches the rule of an editor role that allows kubectl scale.
-var scaleRule = regexp.MustCompile(`(?m)^- \{apiGroups: .*/scale"\].*\n`)
-
-// keepEditorRules withholds scaleRule from an existing role. A deployer can grant only the
-// permissions that it has, so make deploy could fail with the wider role.
-func keepEditorRules(base, fresh scaffold.Base) {
-	for name, text := range fresh {
-		if isUserRoles(name) && base[name] != nil && !scaleRule.Match(base[name]) {
-			fresh[name] = scaleRule.ReplaceAll(text, nil)
-		}
-	}
-}
-
 // fixUserRoles adds viewer and editor roles for each kind to a project that predates release
 // 64172a7. A plain merge would add them only for the project's first kind.
-func (m *Merge) fixUserRoles() error {
+func (m *Merge) fixUserRoles(pending *changeSet) error {
 	// The metrics reader role was introduced together with the user roles.
 	if m.base[rbacConfig+"/metrics_reader_role.yaml"] != nil {
 		return nil
 	}
 
-	for _, name := range m.fresh.Names() {
+	for _, name := range pending.fresh.Names() {
 		if !isUserRoles(name) {
 			continue
 		}
-		_, err := m.takeFromFresh(name)
+		_, err := pending.takeOut(name)
 		if err != nil {
 			return err
 		}
@@ -201,22 +93,26 @@ func (m *Merge) namesWithCA() (names []string) {
 // fixCARole moves the permissions to write CA bundles into caRole, which config/cert-manager
 // empties. A plain merge would miss the markers that wherry add webhook and wherry add version have
 // inserted.
-func (m *Merge) fixCARole() error {
+func (m *Merge) fixCARole(pending *changeSet) error {
 	if bytes.Contains(m.base["config/cert-manager/kustomization.yaml"], []byte(caRole)) {
 		return nil // the base already has this fix
 	}
 
 	// Keep the markers and the binding out of the plain merge.
-	m.base[mainFile] = caMarker.ReplaceAll(m.base[mainFile], []byte(movedMarker))
-	binding := m.fresh[caBinding]
-	_, err := m.takeFromFresh(caBinding)
+	pending.base[mainFile] = caMarker.ReplaceAll(pending.base[mainFile], []byte(movedMarker))
+	_, err := pending.takeOut(caBinding)
 	if err != nil {
 		return err
 	}
+	return m.addCARole()
+}
 
+// addCARole assigns the project's CA markers to caRole, and adds the binding if any marker then
+// uses that role.
+func (m *Merge) addCARole() error {
 	// If the binding cannot be added, moving the markers would cost the operator its permissions.
 	if _, canBind := m.project.Kustomization(rbacConfig); !canBind {
-		if binding != nil {
+		if binding := m.fresh[caBinding]; binding != nil {
 			m.miss(caBinding, nil, binding)
 		}
 		return nil

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,74 +31,74 @@ func (m *Merge) miss(name string, before, after []byte) {
 	m.missed[name] = missedChange{before, after}
 }
 
-// reviewLastMerge checks how much of the previous merge is in the project's files, and reports
-// whether that merge was discarded as a whole. If only parts are missing, the user has probably
-// declined them, and they are recorded as missed changes.
+// reviewLastMerge checks how much of the previous merge is in the project's files. It returns the
+// changes that they lack, by file name, and reports whether that merge was discarded as a whole. If
+// only parts are missing, the user has probably declined them.
 //
 // The record does not prove that its merge was kept. For example, an older project's first record
 // is an untracked file, which survives git reset --hard.
-func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
+func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]missedChange, discarded bool) {
 	if len(record.Previous) == 0 {
-		return false
+		return nil, false
 	}
 
-	// Leave out the changes that a merge withholds on purpose.
-	before, after := maps.Clone(record.Previous), maps.Clone(record.Base)
-	keepOwnLines(before, after)
-	keepScheme(before, after)
-	keepFlagVariables(before, after)
-	keepCPUUnlimited(before, after)
-	keepEditorRules(before, after)
-	m.keepOwnData(before, after)
-	m.keepDockerfileStart(before, after)
-	m.keepOwnRender(before, after)
-
+	offered := m.withholdChanges(record.Previous, record.Base)
+	missed = map[string]missedChange{}
 	accepted, declined := 0, 0
-	for _, name := range before.Names() {
-		if after[name] == nil || bytes.Equal(before[name], after[name]) {
+	for _, name := range offered.base.Names() {
+		before, after := offered.base[name], offered.fresh[name]
+		if after == nil || bytes.Equal(before, after) {
 			continue
 		}
 
 		own, err := m.project.Files.Read(name)
-		switch evidence := evidenceOf(before[name], after[name], own); {
-		case err != nil:
-			m.miss(name, before[name], after[name])
-		case evidence < 0:
-			m.miss(name, before[name], after[name])
+		if err != nil { // a deleted file counts as neither accepted nor declined
+			missed[name] = missedChange{before, after}
+			continue
+		}
+
+		switch presenceOf(before, after, own) {
+		case mostlyAbsent:
 			declined++
-		default:
-			if evidence > 0 {
-				accepted++
-			}
-			// Single lines can still be missing, for example if the user kept their side of one
-			// conflict.
-			if presentText := withoutMissingLines(before[name], after[name], own); !bytes.Equal(presentText, after[name]) {
-				m.miss(name, presentText, after[name])
-			}
+			missed[name] = missedChange{before, after}
+			continue
+		case mostlyPresent:
+			accepted++
+		}
+
+		// Single lines can still be missing, for example if the user kept their side of one
+		// conflict.
+		if presentText := withoutMissingLines(before, after, own); !bytes.Equal(presentText, after) {
+			missed[name] = missedChange{presentText, after}
 		}
 	}
 
 	// A single declined file counts as a choice. Otherwise the user could never decline a merge
 	// that changes only one file.
-	discarded = accepted == 0 && declined > 1
-	if discarded {
-		clear(m.missed)
-	}
-	return discarded
+	return missed, accepted == 0 && declined > 1
 }
 
-// evidenceOf scores whether own, the user's file, contains the change from before to after. The
-// score is positive if own has most of the change, and negative if it lacks most of it.
-func evidenceOf(before, after, own []byte) (evidence int) {
+// A presence says how much of a change to the scaffold the user's file contains.
+type presence int
+
+const (
+	undecided presence = iota // as many lines speak for the change as against it
+	mostlyPresent
+	mostlyAbsent
+)
+
+// presenceOf estimates whether own, the user's file, contains the change from before to after.
+func presenceOf(before, after, own []byte) presence {
+	linesFor, linesAgainst := 0, 0
 	inBefore, inAfter, inOwn := linesOf(before), linesOf(after), linesOf(own)
 	for line := range inAfter {
 		switch {
 		case inBefore[line]:
 			// The change did not add this line.
 		case inOwn[line]:
-			evidence++
+			linesFor++
 		default:
-			evidence--
+			linesAgainst++
 		}
 	}
 
@@ -107,11 +106,23 @@ func evidenceOf(before, after, own []byte) (evidence int) {
 	// because the user may have edited it.
 	for line := range inBefore {
 		if !inAfter[line] && inOwn[line] {
-			evidence--
+			linesAgainst++
 		}
 	}
-	return evidence
+
+	switch {
+	case linesFor > linesAgainst:
+		return mostlyPresent
+	case linesFor < linesAgainst:
+		return mostlyAbsent
+	default:
+		return undecided
+	}
 }
+
+// isUnrelated reports whether own, the user's file, lacks most lines of text, the scaffold's file
+// of the same name.
+func isUnrelated(own, text []byte) bool { return presenceOf(nil, text, own) == mostlyAbsent }
 
 // withoutMissingLines returns the text of after, minus the added lines that own does not have.
 func withoutMissingLines(before, after, own []byte) (presentText []byte) {
