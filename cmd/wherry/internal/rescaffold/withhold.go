@@ -127,8 +127,8 @@ func (m *Merge) withholdDockerfileNotice(base, fresh scaffold.Base) {
 var (
 	// renderRecipe matches the recipe of make render, as its group.
 	renderRecipe = regexp.MustCompile(`(?m)^render:.*((?:\n\t.*)+\n)`)
-	// imageWarning matches the lines of that recipe that warn of an ignored IMG, since release 0.17.0.
-	// They are the part of its awk program from { hasPods = 1 } to "cat >&2".
+	// imageWarning matches the lines of that recipe that warn of an ignored IMG, since release
+	// 0.17.0. They are the part of its awk program from { hasPods = 1 } to "cat >&2".
 	imageWarning = regexp.MustCompile(`(?m)^\t.*hasPods = 1.*\n(\t.*\n)*?\t.*"cat >&2".*\n`)
 )
 
@@ -146,9 +146,8 @@ func (m *Merge) withholdImageWarning(base, fresh scaffold.Base) {
 	}
 }
 
-// scaleRule matches the rule of an editor role that allows kubectl scale:
-//
-//   - {apiGroups: ["storage.acme.io"], resources: ["backups/scale"], verbs: [get, update, patch]}
+// scaleRule matches the rule of an editor role that allows kubectl scale. That is a list item such
+// as {apiGroups: ["storage.acme.io"], resources: ["backups/scale"], verbs: [get, update, patch]}.
 var scaleRule = regexp.MustCompile(`(?m)^- \{apiGroups: .*/scale"\].*\n`)
 
 // withholdScaleRule withholds scaleRule from an existing role. A deployer can grant only the

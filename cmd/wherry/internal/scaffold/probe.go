@@ -44,8 +44,8 @@ type probe struct {
 
 	// workspace is the project's workspace, whether or not pkg comes from it.
 	workspace tool.Workspace
-	// fromWorkspace is set if pkg belongs to a module of that workspace. go.mod and go.sum then need
-	// no change.
+	// fromWorkspace is set if pkg belongs to a module of that workspace. go.mod and go.sum then
+	// need no change.
 	fromWorkspace bool
 }
 

@@ -136,7 +136,8 @@ func TestRenamedSample(t *testing.T) {
 		want  string
 	}{
 		"with a Secret":        {files: map[string]string{"a.yaml": backup("v1", "a") + secret("b")}, want: "a.yaml"},
-		"beside other files":   {files: map[string]string{"a.yaml": backup("v1", "a"), "b.yaml": secret("b"), "c.yaml": "["}, want: "a.yaml"},
+		"beside other files":   {files: map[string]string{"a.yaml": backup("v1", "a"), "b.yaml": secret("b")}, want: "a.yaml"},
+		"beside invalid YAML":  {files: map[string]string{"a.yaml": backup("v1", "a"), "b.yaml": "["}, want: "a.yaml"},
 		"with another version": {files: map[string]string{"a.yaml": backup("v1", "a") + backup("v2", "b")}, want: usual},
 		"two candidates":       {files: map[string]string{"a.yaml": backup("v1", "a"), "b.yaml": backup("v1", "b")}, want: usual},
 		"not a manifest":       {files: map[string]string{"a.txt": backup("v1", "a")}, want: usual},
