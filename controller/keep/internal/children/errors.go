@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// This file builds the errors about a child. keep.Status turns them into the owner's conditions: a
-// conflict leaves those as they are, and a Stalled error says that a person has to act.
+// This file builds errors about a child. keep.Status translates them into the owner's conditions: a
+// conflict leaves the conditions unchanged, while a Stalled error asks a person to intervene.
 
 // failure prefixes err with the child's kind and name. It also redacts the values of a Secret,
 // because the error ends up in the owner's status, in events and in the log, whose readers may have
@@ -32,7 +32,7 @@ func (c *child) failure(err error) error {
 	return fmt.Errorf("%s: %w", c.ID, rejection.WithVersionAdvice(err))
 }
 
-// conflict returns the error for a child that somebody has changed between two requests.
+// conflict returns the error for a child that someone changed between two requests.
 func conflict(id ownership.ID) error {
 	return conflictBecause(id, errors.New("the object has been modified"))
 }

@@ -16,18 +16,18 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// This file writes a child that already exists. current is always the stored object, as it was
+// This file updates a child that already exists. Throughout, current is the stored object as it was
 // read.
 //
-// An update is a server-side apply. It carries the UID of current, so it cannot hit another object
-// of that name. Usually it also carries the resourceVersion as an optimistic lock, which comes from
-// one of two places:
+// An update is a server-side apply that carries current's UID, so it cannot affect another object
+// with the same name. It usually also carries the resourceVersion as an optimistic lock, of which
+// there are two kinds:
 //
-//   - A required lock comes from bodyFor. The apply would be wrong without it, as when two owners
-//     try to adopt one object. It is part of the body, and is never given up.
-//   - A precautionary lock comes from lockFor, and guards other applies against a rare race. It is
-//     kept apart from the body, so that the client still recognizes a repeated apply, and can skip
-//     it. It may be given up after repeated conflicts.
+//   - A required lock comes from bodyFor when the apply would be wrong without it, for example if
+//     two owners try to adopt the same object. It is part of the body and is never dropped.
+//   - A precautionary lock comes from lockFor and guards other applies against a rare race. It is
+//     kept separate from the body, so that the client can still recognize and skip a repeated
+//     apply. It may be dropped after repeated conflicts.
 
 // updateOrRepair updates the child. If the server rejects that, it tries to repair or replace it.
 func (a *attempt) updateOrRepair(ctx context.Context, current client.Object, state ownership.Case, mode sendMode) error {
@@ -39,8 +39,8 @@ func (a *attempt) updateOrRepair(ctx context.Context, current client.Object, sta
 		return err
 	}
 
-	// A retained child must not refer to the owner, but an apply cannot remove an owner reference
-	// that another field manager has written. The merge patch of mark can.
+	// A retained child must not refer to the owner. An apply cannot remove an owner reference that
+	// another field manager wrote, so use mark, whose merge patch can.
 	isStillUnprotected := a.rules.Retain && a.caseOf(a.object).OnRetain() == ownership.Mark
 	if isStillUnprotected {
 		return refusedIfRejected(a.mark(ctx, a.object))
@@ -66,7 +66,7 @@ func (a *attempt) update(ctx context.Context, current client.Object, state owner
 		return err
 	}
 
-	// A skipped apply is answered from the cache, so a difference would be somebody else's write.
+	// A skipped apply is served from the cache, so any difference would be someone else's write.
 	if sent {
 		a.writer.recordUpdate(current, a.object)
 	}
@@ -85,18 +85,19 @@ func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructu
 // lockFor returns the resourceVersion that an apply over current must require even if its body has
 // none, or noLock.
 //
-// The garbage collector may just have orphaned the child, by removing its reference to a deleted
-// owner. An apply without a lock would bring that reference back, and the child would be deleted.
+// The lock matters because the garbage collector may have just orphaned the child by removing its
+// reference to a deleted owner. An unlocked apply would restore that reference and get the child
+// deleted.
 func (a *attempt) lockFor(current client.Object) string {
-	// A retained child gets no such reference. It needs the lock only if changes are recorded for
-	// OnChange: after a stale read, somebody else's write would be reported as ours.
+	// Applying a retained child adds no owner reference, so the lock is needed only if changes are
+	// recorded for OnChange. After a stale read, someone else's write would be reported as ours.
 	mayMisreportChange := a.writer.changes != nil && a.fromCache
 	if a.rules.Retain && !mayMisreportChange {
 		return noLock
 	}
 
-	// With the lock, a child whose status changes all the time might never be updated. So the last
-	// attempt takes the risk, unless data could be lost.
+	// With the lock, a child whose status changes constantly might never be updated, so the last
+	// attempt goes without it unless data could be lost.
 	hasData := kinds.HoldsData(a.Kind) || a.Kind == kinds.Secret
 	if a.isLast && !hasData {
 		return noLock
@@ -134,8 +135,8 @@ func (a *attempt) applyInPlace(ctx context.Context, current client.Object, body 
 	return err
 }
 
-// markWithoutApply turns current into a child with the rule Once. The content of such a child is
-// never updated, so it gets only its labels and its owner reference. A Job also loses its TTL.
+// markWithoutApply turns current into a child with the Once rule. Because its content is never
+// updated, only the labels and owner reference are written, and a Job's TTL is removed.
 func (c *child) markWithoutApply(ctx context.Context, current client.Object) error {
 	if c.Kind == kinds.Job {
 		// An earlier release of the operator may have set a TTL. Remove it, or the finished Job

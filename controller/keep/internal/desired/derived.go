@@ -16,7 +16,7 @@ import (
 // This file handles fields that the server fills in when it creates an object, and does not
 // recompute when the object changes.
 
-// policyTypes is the path of that field in a NetworkPolicy.
+// policyTypes is the path of a NetworkPolicy's policyTypes field.
 var policyTypes = []string{"spec", "policyTypes"}
 
 // addPolicyTypes sets a NetworkPolicy's policyTypes to the server's default, unless the program has
@@ -55,7 +55,7 @@ func (m *Manifest) StaysHeadless(current client.Object) bool {
 	isUnset := jsontree.StringAt(spec, "clusterIP") == "" && len(addresses) == 0
 	needsAddress := jsontree.StringAt(spec, "type") != string(corev1.ServiceTypeExternalName)
 
-	// With the rule Initial on spec or spec.clusterIP, the stored value is meant to stay.
+	// An Initial rule on spec or spec.clusterIP means that the stored value should be preserved.
 	isInitial := slices.ContainsFunc(m.initial, func(path []string) bool { return len(path) == 1 || path[1] == "clusterIP" })
 	return clusterIP == corev1.ClusterIPNone && isUnset && needsAddress && !isInitial
 }

@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ReasonSent is the reason of the condition while a creation is pending. If an Unknown condition
-// has any other reason, the creation has failed with a Stalled error of that reason.
+// ReasonSent is the condition's reason while a creation is pending. Any other reason on an Unknown
+// condition means that the creation failed with a Stalled error with that reason.
 const ReasonSent = "Sent"
 
 // State is the state of an external resource, as recorded in the condition of keep.External. The
@@ -113,8 +113,8 @@ func (c Case) OnEnsure() Action {
 	case c.Lookup == Found && c.State.needsConfirmation():
 		return Confirm
 	case c.Lookup == Found:
-		// The state Deleted is left unchanged on purpose. The accepted deletion may still finish,
-		// and the resource must not be reported as Lost then.
+		// Deliberately leave the Deleted state unchanged. The accepted deletion may still finish, and the
+		// resource must not then be reported as Lost.
 		return Done
 	case c.State == Rejected:
 		return Stall

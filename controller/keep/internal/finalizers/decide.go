@@ -32,9 +32,9 @@ func (o Own) OnReconcile() Action {
 	return Add
 }
 
-// Use says whether a user (such as a Database) uses a given object (such as a Secret), as far as
-// this process knows. The user's finalizer on the object is no proof, because a copy of the object
-// has the finalizer too.
+// Use describes whether a user (such as a Database) uses a given object (such as a Secret), as far
+// as this process knows. The user's finalizer on the object proves nothing, because copies of the
+// object carry it too.
 type Use int
 
 const (
@@ -43,7 +43,7 @@ const (
 	UsesOther            // the user has asked only for other objects
 )
 
-// Used is the state of the used object in a call of keep.FinalizerUsing, while the user is not
+// Used is the state of the used object during a keep.FinalizerUsing call for a user that is not
 // being deleted.
 type Used struct {
 	Exists, Deleting, HasFinalizer bool
@@ -65,7 +65,7 @@ func (u Used) OnReconcile() Action {
 	return Keep
 }
 
-// Deleted is the state of an object that is being deleted, and has the finalizer of a user.
+// Deleted is the state of a terminating object that still has a user's finalizer.
 type Deleted struct {
 	UserExists bool
 	Use        Use

@@ -4,6 +4,6 @@
 // Package finalizers makes the decisions for keep.Finalizer, keep.FinalizerUsing and
 // keep.ReleaseAbandoned. It sends no requests.
 //
-// A user is an object whose clean-up needs another object, such as a Database that needs a Secret.
-// The user has a finalizer of its own, and puts a second finalizer on the used object.
+// A user is an object whose cleanup depends on another object, such as a Database that needs a
+// Secret. The user has its own finalizer and puts a second one on the used object.
 package finalizers

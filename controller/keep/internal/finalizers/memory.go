@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// maxHolds limits the size of a Memory. The entry of a user that disappears without its
-	// clean-up would otherwise stay forever.
+	// maxHolds bounds the size of a Memory, which would otherwise leak an entry for every user that
+	// disappears without running its cleanup.
 	maxHolds = 1 << 16
 
-	// settleTime is how long Current distrusts an entry after it has changed. The same reconcile
-	// may still record used objects in other namespaces.
+	// settleTime is how long Current distrusts an entry after it changes, because the same reconcile
+	// may still be recording used objects in other namespaces.
 	settleTime = 10 * time.Second
 )
 
@@ -32,8 +32,8 @@ type Hold struct {
 	Kind      schema.GroupKind
 }
 
-// Memory records which objects each user has asked for in this process, in order to tell them from
-// copies that have the same finalizer. It is safe for concurrent use.
+// Memory records which objects each user has asked for in this process, to distinguish them from
+// copies with the same finalizer. It is safe for concurrent use.
 type Memory struct {
 	mu    sync.Mutex // makes the read and write in Note atomic
 	holds *lru.Cache // maps Hold to asked; has its own lock
@@ -78,8 +78,8 @@ func (m *Memory) Note(h Hold, generation int64, used metav1.Object) {
 // Forget removes the entry for h.
 func (m *Memory) Forget(h Hold) { m.holds.Remove(h) }
 
-// Last says whether obj is the object that the user last asked for in obj's namespace, regardless
-// of the user's generation.
+// Last reports whether obj is the object that the user last asked for in obj's namespace,
+// regardless of the user's generation.
 func (m *Memory) Last(h Hold, obj metav1.Object) Use {
 	switch m.get(h).names[obj.GetNamespace()] {
 	case "":
@@ -90,8 +90,8 @@ func (m *Memory) Last(h Hold, obj metav1.Object) Use {
 	return UsesOther
 }
 
-// Current says whether the given generation of the user uses obj. It returns Unknown unless the
-// entry is for that generation, and has been unchanged for settleTime.
+// Current reports whether the given generation of the user uses obj. It returns Unknown unless the
+// entry is for that generation and has been unchanged for settleTime.
 func (m *Memory) Current(h Hold, generation int64, obj metav1.Object) Use {
 	entry := m.get(h)
 	switch {

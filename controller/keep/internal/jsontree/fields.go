@@ -19,8 +19,8 @@ type jsonField struct {
 	omitEmpty bool
 }
 
-// jsonFields caches the results of jsonFieldsOf, as a map from reflect.Type to []jsonField. Parsing
-// the tags again for each object would cost more than encoding the object.
+// jsonFields caches the results of jsonFieldsOf, mapping reflect.Type to []jsonField, because
+// reparsing the tags for every object would cost more than encoding it.
 var jsonFields sync.Map
 
 // jsonFieldsOf returns the fields of the struct type t, including those of embedded structs. If

@@ -12,18 +12,19 @@ import (
 // This file finds out who owns the stored object that has a child's name. A child carries up to
 // three marks:
 //
-//   - The controller reference names the owner by its UID. A retained child has none, because it
-//     must outlive the owner. Nor has a child that is Elsewhere, that is, outside the owner's
-//     namespace, where Kubernetes allows no such reference.
-//   - OwnerLabel is a hash of the names of the owner and the child. It has no UID in it, so it
-//     still matches after the owner was deleted and created again.
+//   - The controller reference identifies the owner by UID. A retained child has none, because it
+//     must outlive the owner. Neither does a child that is Elsewhere (outside the owner's
+//     namespace), where Kubernetes does not allow the reference.
+//   - OwnerLabel is a hash of the owner's and child's names. Because it includes no UID, it still
+//     matches after the owner is deleted and recreated.
 //   - SetLabel is a hash of the owner's UID and the name of the set, which is the group of children
-//     that are applied and pruned together. A retained child has the value RetainedSet instead.
+//     that are applied and pruned together. On a retained child, its value is RetainedSet instead.
 //
-// The marks are trusted in that order. If the object has a controller, that decides. Otherwise
-// OwnerLabel says whose child the object is, and SetLabel says what has become of it.
+// The marks take precedence in that order. If the object has a controller, that settles it.
+// Otherwise OwnerLabel shows whose child the object is, and SetLabel shows what has become of it.
 
-// Class describes how a stored object relates to the owner. The mark that decides narrows it down:
+// Class describes how a stored object relates to the owner. The possible classes depend on the most
+// trusted mark that the object has:
 //
 //	a controller reference  Owned, Garbage, InvalidRef or Foreign
 //	else an OwnerLabel      Owned, Released, Retained, Orphaned or ForeignLabel
@@ -34,19 +35,20 @@ const (
 	// Missing means that no object has the child's name.
 	Missing Class = iota
 
-	// An Owned object is a current child. The owner is its controller or, if it is Elsewhere, it
+	// An Owned object is a current child: either the owner is its controller, or it is Elsewhere and
 	// has both labels.
 	Owned
 
-	// A Retained object was kept by the rule Retain, for this owner or an earlier one of its name.
+	// A Retained object was kept by the Retain rule, for this owner or an earlier one of the same
+	// name.
 	Retained
 
-	// An Orphaned object is a former child without a controller. For example, an earlier owner of
-	// the same name has left it behind.
+	// An Orphaned object is a former child without a controller, such as one left behind by an earlier
+	// owner of the same name.
 	Orphaned
 
-	// A Released object was taken away from this very owner. It still has both labels, but a person
-	// or the garbage collector has removed its controller reference.
+	// A Released object was detached from this very owner. It still has both labels, but a person or
+	// the garbage collector has removed its controller reference.
 	Released
 
 	// An Unowned object shows no sign of being anybody's child.
@@ -63,7 +65,7 @@ const (
 	// A Foreign object has a controller, and is not this child.
 	Foreign
 
-	// A ForeignLabel object has no controller, but the OwnerLabel of another owner or child.
+	// A ForeignLabel object has no controller, and its OwnerLabel is for another owner or child.
 	ForeignLabel
 )
 
@@ -116,7 +118,7 @@ type storedMarks struct {
 	setLabel      string
 }
 
-// class lets the most trusted mark that the object has decide.
+// class classifies the object by its most trusted mark.
 func (m storedMarks) class() Class {
 	switch {
 	case m.controllerRef != nil:
@@ -132,8 +134,8 @@ func (m storedMarks) class() Class {
 
 // classByController returns the class of an object that has a controller.
 func (m storedMarks) classByController() Class {
-	// In another namespace, even a reference with the owner's UID does not make a child, and one
-	// with only its name means a different object.
+	// Outside the owner's namespace, even a reference with the owner's UID does not make the object a
+	// child, and a reference that matches only by name refers to a different object.
 	if m.child.Elsewhere {
 		if m.isControlledByOwner() && m.isFormerChild() {
 			return InvalidRef
@@ -180,8 +182,8 @@ func (m storedMarks) isFormerChild() bool {
 		return m.ownerLabelMatches()
 	}
 
-	// The operator may have created the object before it used package keep. An object that it
-	// shares with other owners does not count.
+	// The operator may have created the object before it started using package keep. Exclude objects
+	// that are shared with other owners.
 	return m.refersToOwner() && len(m.references) == 1
 }
 
@@ -191,13 +193,13 @@ func (m storedMarks) areCompleteFor(class Class) bool {
 		return false
 	}
 
-	// If the controller reference has decided the class, both labels remain to be checked.
+	// If the class came from the controller reference, both labels still need checking.
 	if m.isControlledByOwner() {
 		return m.isInSet() && m.ownerLabelMatches()
 	}
 
-	// Otherwise the labels have decided, so they are right. The child is retained or Elsewhere, and
-	// must have no reference to the owner.
+	// Otherwise the class came from the labels, so they are correct. The child is retained or
+	// Elsewhere, and must not refer to the owner.
 	return !m.refersToOwner()
 }
 
@@ -207,12 +209,12 @@ func (m storedMarks) hasCopiedOwnerLabel() bool {
 		return false
 	}
 
-	// Wherry 0.4.0 set no OwnerLabel. A child from that release can have the label of its owner, if
-	// the program passes the owner's labels on. That does not make it a copy.
+	// Wherry 0.4.0 set no OwnerLabel, so a child from that release can carry its owner's label if the
+	// program propagates the owner's labels. That does not make it a copy.
 	return m.ownerLabel != m.child.Owner.Object.GetLabels()[OwnerLabel]
 }
 
-// isNewToSet reports whether the object has yet to get its first apply from this set.
+// isNewToSet reports whether this set has never applied the object.
 func (m storedMarks) isNewToSet() bool {
 	switch m.setLabel {
 	case "":
@@ -220,9 +222,9 @@ func (m storedMarks) isNewToSet() bool {
 	case m.child.Owner.Set, RetainedSet:
 		return false
 	default:
-		// The label is a hash of another set's name or another owner's UID. If this owner controls
-		// the object, the label comes from another set, or was passed on from the owner's labels.
-		// If not, this set may have applied the object for an earlier owner, so it is not new.
+		// The label was computed from another set's name or another owner's UID. If this owner controls
+		// the object, the label comes from another set or was inherited from the owner's labels.
+		// Otherwise this set may have applied the object for an earlier owner, so it is not new.
 		return m.isControlledByOwner()
 	}
 }

@@ -35,10 +35,10 @@ const (
 	// prunes them.
 	RetainedSet = "retained"
 
-	// RepairManager is the field manager of a repair. The server can reject an apply because of
-	// stored fields that do not fit the new content. A repair resets those fields with a patch. The
-	// set takes them over right afterwards, so an entry of this manager in managedFields means that
-	// a repair was interrupted.
+	// RepairManager is the field manager for repairs. When the server rejects an apply because stored
+	// fields conflict with the new content, a repair resets those fields with a patch. The set takes
+	// them over immediately afterwards, so an entry for this manager in managedFields means that a
+	// repair was interrupted.
 	RepairManager = "wherry-repair"
 )
 
@@ -48,7 +48,7 @@ func Hash(data []byte) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// Phase says how far the deletion of an owner has progressed.
+// Phase describes how far an owner's deletion has progressed.
 type Phase int
 
 const (
@@ -59,8 +59,8 @@ const (
 	Orphaning                // the garbage collector is orphaning its children
 )
 
-// ID names an object, whether owner or child, by its group, kind, namespace and name. It holds in
-// any version of the kind. It is an alias so that IDs can be passed to package applied as they are.
+// ID identifies an owner or child by group, kind, namespace and name, independently of the API
+// version. It is an alias so that IDs can be passed to package applied without conversion.
 type ID = applied.Child
 
 // Owner is the owner of one set of children.
@@ -72,8 +72,8 @@ type Owner struct {
 	Set    string // the value of SetLabel
 }
 
-// NewOwner returns obj as the owner of the set named fieldOwner. cleaningUp says whether the caller
-// is the clean-up function of obj's finalizer.
+// NewOwner returns obj as the owner of the set named fieldOwner. cleaningUp is true if the caller
+// is the cleanup function for obj's finalizer.
 func NewOwner(obj metav1.Object, gvk schema.GroupVersionKind, fieldOwner string, cleaningUp bool) *Owner {
 	key := types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}
 	return &Owner{
@@ -102,8 +102,8 @@ func phaseOf(owner metav1.Object, cleaningUp bool) Phase {
 	}
 }
 
-// Is reports whether ref refers to the owner. If both UIDs are empty, which is the default with a
-// fake client, the kind and name decide.
+// Is reports whether ref refers to the owner. If both UIDs are empty, as they are by default with a
+// fake client, it compares the kind and name.
 func (o *Owner) Is(ref metav1.OwnerReference) bool {
 	if ref.UID != o.Object.GetUID() {
 		return false
@@ -126,8 +126,8 @@ func (o *Owner) isNamedBy(ref metav1.OwnerReference) bool {
 	return ref.Name == o.Key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == o.Kind
 }
 
-// A Child identifies an existing or desired child of an owner. It adds to the ID what follows from
-// having that owner. Create one with [Owner.Child].
+// A Child identifies an existing or desired child of an owner. It extends the ID with the facts
+// that depend on that owner. Create one with [Owner.Child].
 type Child struct {
 	ID
 	Owner *Owner
@@ -140,9 +140,9 @@ type Child struct {
 
 // Child returns the owner's child with the given ID, and computes its OwnerLabel.
 //
-// The label stays valid after a restore from a backup, because the hash covers no UID, and covers
-// the two namespaces only if they differ. It does cover the child's kind and name, so the label
-// proves nothing when it is copied to another object.
+// The label remains valid after a restore from backup, because the hash includes no UID and
+// includes the two namespaces only if they differ. It does include the child's kind and name, so a
+// label that is copied to another object proves nothing.
 func (o *Owner) Child(id ID) Child {
 	ownerNamespace, childNamespace := o.Key.Namespace, id.Key.Namespace
 	elsewhere := ownerNamespace != "" && ownerNamespace != childNamespace

@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// This file builds the hints that are appended to a message when an object's status does not say
-// why the object is not ready. The message ends up in the owner's status. A hint depends only on
-// the object's name and spec, so it causes no additional writes of that status.
+// This file builds the hints that are appended to a message when an object's status does not
+// explain why it isn't ready. The message ends up in the owner's status, but because a hint depends
+// only on the object's name and spec, it causes no extra status writes.
 
 // toSeeWhy returns a hint to run command.
 func toSeeWhy(command string) string { return "; to see why, run: " + command }

@@ -63,15 +63,15 @@ func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	case strings.Contains(err.Error(), duplicateNodePort):
 		return [][]string{{"spec", "ports"}}
 	case kind == kinds.PDB && len(FieldErrors(err)) > 0:
-		// minAvailable and maxUnavailable exclude each other, and are directly in the spec. Reset
-		// preserves the eviction policy.
+		// Reset the whole spec, because the mutually exclusive minAvailable and maxUnavailable are
+		// directly inside it. Reset preserves the eviction policy.
 		return [][]string{{"spec"}}
 	}
 
 	for _, cause := range FieldErrors(err) {
 		path := strings.Split(withoutIndexes(cause.Field), ".")
-		// Go up to the enclosing object, unless the error names a list item or a securityContext.
-		// Those are already the object whose fields conflict.
+		// Go up to the enclosing object, unless the error names a list item or a securityContext, which
+		// is itself the object whose fields conflict.
 		if !strings.HasSuffix(cause.Field, "]") && !strings.HasSuffix(cause.Field, ".securityContext") {
 			path = path[:len(path)-1]
 		}
@@ -103,10 +103,9 @@ func Reset(desired, stored any, path []string) any {
 	return stored
 }
 
-// withRestrictions returns desired, extended by the restrictions that only stored has: resource
-// limits, "allowPrivilegeEscalation: false" and the eviction policy. A repair must not remove what
-// an administrator has chosen. If a restriction caused the rejection, the server rejects the repair
-// too.
+// withRestrictions returns desired plus any restrictions that only stored has: resource limits,
+// "allowPrivilegeEscalation: false" and the eviction policy. These are an administrator's choices,
+// which a repair must not remove. If one of them caused the rejection, the repair is rejected too.
 func withRestrictions(desired, stored any) any {
 	desiredObject, isObject := desired.(jsontree.Object)
 	storedObject, _ := stored.(jsontree.Object)
@@ -131,9 +130,9 @@ func withRestrictions(desired, stored any) any {
 	return desiredObject
 }
 
-// keepLimits copies the limits that desired lacks from stored. Both are the resources field of a
-// container or pod. The matching request is copied too, unless desired has one. A pod with a limit
-// and no request would request the whole limit, and might then fit on no node.
+// keepLimits copies any limits that desired lacks from stored, where both are the resources field
+// of a container or pod. It also copies the matching request unless desired has one, because a pod
+// with a limit but no request would request the whole limit and might not fit on any node.
 func keepLimits(desired, stored, limits jsontree.Object) {
 	for resource := range limits {
 		if jsontree.At(desired, "limits", resource) != nil {
