@@ -12,8 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// catchUp blocks until reads from the manager's caches reflect the previous leader's last writes,
-// which a cache that was filled before the election may not have received yet.
+// catchUp lets the manager's caches catch up with the previous leader's last writes, which a cache
+// that was filled before the election may not have received yet. See extension.Cache.CatchUp for
+// the cases in which reads can still miss them.
 func (l *lifecycle) catchUp(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, m := range l.groups[stageCaches].currentMembers() {
