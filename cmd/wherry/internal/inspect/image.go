@@ -4,6 +4,7 @@
 package inspect
 
 import (
+	"cmp"
 	"io/fs"
 	"iter"
 	"path"
@@ -32,6 +33,8 @@ var (
 	startsStage = regexp.MustCompile(`^\s*(?i:FROM)\s+(?:--\S+\s+)*(\S+)(?:\s+(?i:AS)\s+(\S+))?`)
 	// createsModule matches go mod init, unless it is in a comment. The group is the text before it.
 	createsModule = regexp.MustCompile(`^([^#]*?)\bgo mod init\b`)
+	// changesDirectory matches WORKDIR and cd. The group is the directory.
+	changesDirectory = regexp.MustCompile(`(?:^(?i:WORKDIR)|\bcd)\s+"?([^\s";&]+)`)
 )
 
 // checkDockerfile inspects a Dockerfile of a project that uses a local checkout of Wherry. The
@@ -81,28 +84,65 @@ func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	}
 }
 
+// A buildStage holds what is known about the directories in one stage of a Dockerfile.
+type buildStage struct {
+	workDir     string
+	otherModule string // the directory in which go mod init has run, or ""
+}
+
+// directoryAfter returns the directory to which the WORKDIR or the cd commands in text lead.
+func (s buildStage) directoryAfter(text string) string {
+	dir := cmp.Or(s.workDir, "/go") // the default of the golang image
+	for _, m := range changesDirectory.FindAllStringSubmatch(text, -1) {
+		if path.IsAbs(m[1]) {
+			dir = path.Clean(m[1])
+		} else {
+			dir = path.Join(dir, m[1])
+		}
+	}
+	return dir
+}
+
+// runsInOtherModule reports whether an instruction runs in or below s.otherModule.
+func (s buildStage) runsInOtherModule(instruction string) bool {
+	if s.otherModule == "" {
+		return false
+	}
+
+	beforeGoCommand, _, _ := strings.Cut(instruction, " go ")
+	prefix := strings.TrimSuffix(s.otherModule, "/") + "/"
+	return strings.HasPrefix(s.directoryAfter(beforeGoCommand)+"/", prefix)
+}
+
 // ownInstructions is like instructions, but leaves out those that work on another module than the
-// project's. Such a module begins with go mod init. It lasts until a go.mod is copied, or else for
-// the rest of the stage and in the stages that are based on it.
+// project's. Such a module begins with go mod init, and covers the directory in which that has run.
+// It lasts until a go.mod is copied, or else for the rest of the stage and in the stages that are
+// based on it.
 func ownInstructions(name string, text []byte) iter.Seq2[string, string] {
 	return func(yield func(place, instruction string) bool) {
-		stage := ""
-		inOtherModule := map[string]bool{} // by the name of the stage, in lowercase
+		stage := &buildStage{}
+		stages := map[string]*buildStage{} // by name, in lowercase
 		for place, instruction := range instructions(name, text) {
 			if m := startsStage.FindStringSubmatch(strings.ToLower(instruction)); m != nil {
-				stage = m[2]
-				inOtherModule[stage] = inOtherModule[m[1]]
+				stage = &buildStage{}
+				if base := stages[m[1]]; base != nil {
+					*stage = *base
+				}
+				stages[m[2]] = stage
+			}
+			if strings.HasPrefix(strings.ToUpper(instruction), "WORKDIR") {
+				stage.workDir = stage.directoryAfter(instruction)
 			}
 			if copiesGoMod.MatchString(instruction) && !strings.Contains(instruction, "--from=") {
-				inOtherModule[stage] = false
+				stage.otherModule = ""
 			}
-			if inOtherModule[stage] {
+			if stage.runsInOtherModule(instruction) {
 				continue
 			}
 
 			if m := createsModule.FindStringSubmatch(instruction); m != nil {
-				inOtherModule[stage] = true
 				instruction = m[1]
+				stage.otherModule = stage.directoryAfter(instruction)
 			}
 			if !yield(place, instruction) {
 				return

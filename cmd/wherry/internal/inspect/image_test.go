@@ -86,6 +86,20 @@ func TestAnotherModuleInAnImage(t *testing.T) {
 			dockerfile: from + "COPY . .\nRUN go mod download && cd /tool && go mod init tool && go mod tidy\n",
 			want:       []string{"Dockerfile:3: remove `go mod download`", "Dockerfile:1: Go 1.25 is too old"},
 		},
+		"project in another working directory": {
+			dockerfile: from + "WORKDIR /tool\n" + buildsOther + "WORKDIR /tools-operator\nCOPY . .\nRUN go mod download\n",
+			want:       []string{"Dockerfile:8: remove `go mod download`", "Dockerfile:1: Go 1.25 is too old"},
+		},
+		"project after a module that is entered with cd": {
+			dockerfile: from + "COPY . .\nRUN cd $(mktemp -d) && go mod init tool && go mod tidy\nRUN go mod download\n",
+			want:       []string{"Dockerfile:4: remove `go mod download`", "Dockerfile:1: Go 1.25 is too old"},
+		},
+		"another module that is entered again": {
+			dockerfile: from + "RUN cd /tool && go mod init tool\nRUN cd /tool; go mod tidy\nWORKDIR /tool/\nWORKDIR cmd\nRUN go mod tidy\n",
+		},
+		"another module that is left after its build": {
+			dockerfile: from + "RUN go mod init tool\nRUN go mod tidy && go build -o /out && cd /out\n",
+		},
 		"go mod init only in comments": {
 			dockerfile: from + "# RUN go mod init tool\nRUN true # go mod init tool\nCOPY . .\nRUN go mod tidy\n",
 			want:       []string{"Dockerfile:5: remove `go mod tidy`", "Dockerfile:1: Go 1.25 is too old"},
