@@ -70,7 +70,7 @@ func (s siblings) confirmLoss(ctx context.Context, holder Want, lossErr error) e
 	relation, err := s.compareClusters(ctx, holder)
 	switch relation {
 	case apartByConfig:
-		// Record this, so that neither the checks of other children nor Calls.End ask again.
+		// Record this, so that other holders are not compared, and Calls.End skips these calls.
 		s.later.otherClusterCalls = append(s.later.otherClusterCalls, s.earlier)
 		return nil
 	case apartByHolder:
