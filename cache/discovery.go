@@ -37,8 +37,8 @@ func setupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // mappingOf returns the REST mapping of gvk.
 //
-// A program's own RESTMapper takes no context. So while the cache is running, the lookup is done in
-// a goroutine, which lets mappingOf return as soon as ctx is done.
+// A custom RESTMapper takes no context, so while the cache is running, the lookup runs in a
+// goroutine. That lets mappingOf return as soon as ctx is done.
 func (c *informerCache) mappingOf(ctx context.Context, gvk schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	ctx = cmp.Or(ctx, context.Background())
 	results := c.startLookup(gvk)

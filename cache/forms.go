@@ -15,16 +15,16 @@ import (
 )
 
 // A kind can be cached in several forms (typed, unstructured and metadata) and API versions, each
-// with a watch of its own. A controller may receive an event from one of them, and then read
-// another that is still behind. It would reconcile the old object, and never run again. To prevent
-// that, a handler holds back each event until the other forms and versions have received it too.
+// with its own watch. If a controller received an event from one of them and then read from another
+// that was still behind, it would reconcile the stale object and never run again. To prevent that,
+// a handler holds back each event until the other forms and versions have received it too.
 //
-// The informer that has delivered the event is called the origin. The informers of the other forms
-// and versions are its peers. Only handlers wait, and they wait for a peer's store. A store never
-// waits for a handler, so two forms cannot block each other.
+// The informer that delivered the event is called the origin, and the informers of the other forms
+// and versions are its peers. Handlers wait for a peer's store, but a store never waits for a
+// handler, so two forms cannot deadlock.
 
 const (
-	// maxHold is the longest time for which an event is held back.
+	// maxHold is the longest that an event is held back.
 	maxHold = 5 * time.Second
 	// maxInitialHold is the limit for a handler's initial events. It is shorter, because their
 	// delay counts against CacheSyncTimeout.
@@ -60,7 +60,7 @@ func (c *informerCache) otherFormsOf(k *kind) (others []*kind) {
 	return others
 }
 
-// A peer is an informer of another form or version, for which a handler may have to wait.
+// A peer is an informer of another form or version that a handler may have to wait for.
 type peer struct {
 	*informer
 	kind *kind // the form and version to which the informer belongs
@@ -81,7 +81,7 @@ func (h *handler) hold(event any, isInInitialList bool) {
 	}
 
 	for _, k := range *otherForms {
-		// Ignore a missing informer. If it is created later, it lists the latest state.
+		// A missing informer can be ignored, because it will list the latest state once it is created.
 		informers, _ := k.informersFor(obj.GetNamespace())
 		for _, i := range informers {
 			h.waitFor(peer{informer: i, kind: k}, obj, isInInitialList)
@@ -99,13 +99,13 @@ func (h *handler) originKind() *kind { return h.of.kind }
 func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
 	origin := h.origin()
 	for {
-		// Take the channel before the check, so that no event in between is missed.
+		// Get the channel before checking, so that we can't miss an event in between.
 		nextEvent := p.consistent.NextEvent()
 		if !p.expects(obj, origin) {
 			return
 		}
 
-		// Update the log, so that its oldest entry says when this event arrived.
+		// Update the arrival log so that its oldest entry is the arrival time of this event.
 		h.arrivals.record(origin.store.Version())
 		h.arrivals.dropBefore(obj.GetResourceVersion())
 		waited := time.Since(h.arrivals.oldest())
@@ -150,7 +150,7 @@ func (p peer) expects(obj metav1.Object, origin *informer) bool {
 	return hasOldObject || p.wouldSelect(obj, origin)
 }
 
-// wouldSelect reports whether p's selectors are certain to admit obj, which origin has delivered.
+// wouldSelect reports whether p's selectors are certain to match obj, which came from origin.
 func (p peer) wouldSelect(obj metav1.Object, origin *informer) bool {
 	if p.scope.HasSameSelectors(&origin.scope) {
 		return true
@@ -187,20 +187,20 @@ func (p peer) isStuckAt(version string) bool {
 	return stuckAt != nil && *stuckAt == version
 }
 
-// An arrivalLog estimates when the origin's store received each event. The time limit counts from
-// then, and not from the event's turn in the handler's queue. Otherwise the waits of queued events
-// would add up.
+// An arrivalLog estimates when the origin's store received each event. The time limit is measured
+// from that moment rather than from when the event leaves the handler's queue, because otherwise
+// the waits of queued events would add up.
 type arrivalLog struct {
 	entries []arrival // oldest first
 }
 
-// An arrival says when a handler first saw that the origin's store had reached a resourceVersion.
+// An arrival records when a handler first saw the origin's store at a resourceVersion.
 type arrival struct {
 	version string
 	at      time.Time
 }
 
-// record notes the version that the origin's store has now.
+// record notes the current version of the origin's store.
 func (l *arrivalLog) record(storeVersion string) {
 	if len(l.entries) > 0 {
 		previous := l.entries[len(l.entries)-1].version

@@ -41,16 +41,15 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	return informers, nil
 }
 
-// informersAfterOwnWrites waits briefly for the events of the own writes to Namespaces. It then
-// returns the informers for namespace, including a temporary one for each namespace that is still
-// joining.
+// informersAfterOwnWrites waits briefly for the events of own writes to Namespaces. It then returns
+// the informers for namespace, including a temporary one for each namespace that is still joining.
 func (k *kind) informersAfterOwnWrites(ctx context.Context, namespace string) ([]*informer, error) {
 	selected, err := k.selectedWithOwnWrites(ctx, namespace)
 	if err != nil {
 		return nil, fmt.Errorf("list namespaces matching NamespaceSelector: %w", err)
 	}
 
-	// The events have usually arrived during that call, so there may be new informers.
+	// The events usually arrive during that wait, so there may be new informers by now.
 	permanent, err := k.informersToRead(ctx, namespace)
 	notSelected := errors.Is(err, errNotSelected)
 	if err != nil && !notSelected {
@@ -99,9 +98,9 @@ func (k *kind) selectedWithOwnWrites(ctx context.Context, namespace string) (map
 	return selected, err
 }
 
-// joiningInformers creates a temporary informer for each of the namespaces. They never run, and
-// serve a single read. They have the same options and indexes as the permanent informers will, so
-// that the read gives the same result.
+// joiningInformers creates a temporary informer for each of the namespaces. These informers never
+// run and serve only a single read. They get the same options and indexes as their permanent
+// successors, so that the read returns the same result.
 func (k *kind) joiningInformers(namespaces map[string]bool) (informers []*informer, err error) {
 	for _, sc := range k.scopes(slices.Collect(maps.Keys(namespaces))) {
 		if !namespaces[sc.Namespace] {

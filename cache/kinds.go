@@ -87,8 +87,8 @@ func (c *informerCache) findKind(key kindKey) *kind {
 	return nil
 }
 
-// findKindToList is like findKind, but for a List with the given field selector. A List of metadata
-// uses the typed objects if only they have the indexes that it needs.
+// findKindToList is like findKind, but for a List with the given field selector. A metadata List
+// falls back to the typed objects if they have the required indexes and the metadata does not.
 func (c *informerCache) findKindToList(key kindKey, selector fields.Selector) *kind {
 	if key.form != apiutil.Metadata || len(store.IndexesFor(selector)) == 0 {
 		return c.findKind(key)
@@ -111,8 +111,8 @@ func (c *informerCache) typedKindFor(key kindKey) *kind {
 	return c.exactKind(kindKey{gvk: key.gvk, form: apiutil.Typed})
 }
 
-// ensureKind returns the kind for key. If it is not cached yet, ensureKind adds it, and starts it
-// if the cache is running. target is an object or a list of the kind, in the form of key.
+// ensureKind returns the kind for key. If the kind is not cached yet, ensureKind adds it and, in a
+// running cache, starts it. target is an object or list of the kind, in the form that key names.
 func (c *informerCache) ensureKind(ctx context.Context, key kindKey, target runtime.Object) (*kind, error) {
 	if k := c.exactKind(key); k != nil {
 		return k, nil
@@ -170,8 +170,8 @@ func (c *informerCache) makeKind(ctx context.Context, key kindKey, target runtim
 	return k, nil
 }
 
-// startKind runs k if the cache is running. Before Start it does nothing, and after the cache has
-// stopped it stops k and fails. The caller must hold mu.
+// startKind runs k if the cache is running. It is a no-op before Start. If the cache has already
+// stopped, it stops k and returns an error. The caller must hold mu.
 func (c *informerCache) startKind(k *kind) error {
 	switch {
 	case c.ctx == nil:
@@ -197,7 +197,7 @@ func (c *informerCache) removeKind(key kindKey, expected *kind) {
 	}
 }
 
-// allKinds returns the kinds that are cached now.
+// allKinds returns the currently cached kinds.
 func (c *informerCache) allKinds() []*kind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -256,12 +256,12 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 
 	k.members.Store(&members{})
 
-	// These objects can answer reads of metadata only if no user code can have changed them.
+	// These objects can serve metadata reads only if no user code can have changed them.
 	_, hasObjectMeta := example.(metav1.ObjectMetaAccessor)
 	k.hasPlainMetadata.Store(hasObjectMeta && c.informers.config.NewInformer == nil &&
 		!c.settings.transforms(key.gvk, key.form, k.namespaced))
 
-	// A kind that follows NamespaceSelector gets its informers now, and any other on first use.
+	// Create the informers now if the kind follows NamespaceSelector, and otherwise on first use.
 	return k, k.setMembers(func(string) bool { return k.selected != nil })
 }
 

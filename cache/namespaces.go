@@ -23,8 +23,8 @@ import (
 // errNotSelected is the error for a read in a namespace that does not match NamespaceSelector.
 var errNotSelected = fixedError{unknownNamespaceText, "label the namespace to match NamespaceSelector, or use the API reader"}
 
-// logInvalidNamespaces logs each key of an option that no namespace can have as its name. The API
-// server responds with an empty list for such a name, so nothing else would reveal the mistake.
+// logInvalidNamespaces logs each key of an option that is not a valid namespace name. The API
+// server returns an empty list for an invalid name, so nothing else would reveal the mistake.
 func logInvalidNamespaces(namespaces map[string]Config, option string, log logr.Logger) {
 	for name := range namespaces {
 		if name != AllNamespaces && len(validation.IsDNS1123Label(name)) > 0 {
@@ -43,7 +43,7 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 	if _, all := opts.DefaultNamespaces[AllNamespaces]; all {
 		return nil, errors.New("NamespaceSelector has no effect while DefaultNamespaces has AllNamespaces: remove one of them")
 	}
-	// Such a selector is sent as an empty string, which the server takes to match everything.
+	// A selector that matches nothing is sent as an empty string, which matches everything.
 	if labels.MatchesNothing(selector) {
 		return nil, errors.New("NamespaceSelector cannot match any namespace: select by a label, or leave it nil")
 	}
@@ -54,9 +54,9 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 	return informers.make(&metav1.PartialObjectMetadata{}, gvk, mapping, scope, &decoded.Reads{})
 }
 
-// An unwatchedError is the error for a read in a namespace that is not selected, and from which no
-// handler receives events. A controller drops its keys in such a namespace, because it gets them
-// again if the namespace is selected again.
+// An unwatchedError is returned for a read in a namespace that is not selected and from which no
+// handler receives events. A controller can drop its keys in that namespace, because they will be
+// requeued if the namespace is selected again.
 type unwatchedError struct {
 	error
 	namespace string

@@ -34,7 +34,7 @@ func (o *optionalKinds) has(gvk schema.GroupVersionKind) bool {
 	return marked
 }
 
-// indexLater remembers a field index, and has it added once its kind is cached. The caller must
+// indexLater remembers a field index so that it is added once its kind is cached. The caller must
 // hold the cache's mu.
 func (o *optionalKinds) indexLater(index earlyIndex, values client.IndexerFunc, kinds map[kindKey]*kind) error {
 	if o.earlyIndexes[index] != nil {
@@ -49,8 +49,8 @@ func (o *optionalKinds) indexLater(index earlyIndex, values client.IndexerFunc, 
 	return nil
 }
 
-// addEarlyIndexes adds the remembered indexes to those of their kinds that are now cached. The
-// caller must hold the cache's mu, so that no read finds a kind without its indexes.
+// addEarlyIndexes adds each remembered index whose kind is now cached. The caller must hold the
+// cache's mu, so that no read sees a kind without its indexes.
 func (o *optionalKinds) addEarlyIndexes(kinds map[kindKey]*kind) {
 	for index, values := range o.earlyIndexes {
 		if k := kinds[index.kindKey]; k != nil {

@@ -24,8 +24,7 @@ type registration struct {
 	takesPacked bool // the handler reads only metadata, so objects need not be decoded
 	tracksReads bool // the handler belongs to a controller's TrackReads option
 
-	// calling serializes the calls of the handler, which each informer makes from its own
-	// goroutine.
+	// calling serializes calls to the handler, since each informer calls it from its own goroutine.
 	calling sync.Mutex
 
 	// parts holds client-go's registration with each informer. It is guarded by the kind's mu.
@@ -55,7 +54,7 @@ func (r *registration) add() error {
 		}
 	}
 
-	// With a single informer, client-go's checker is enough. Otherwise a goroutine waits for all.
+	// client-go's checker is enough for a single informer. For several, a goroutine waits for all.
 	if i := k.onlyInformer(); i != nil {
 		r.synced = r.parts[i].HasSyncedChecker()
 		return nil
@@ -102,7 +101,7 @@ func (r *registration) MarkOptional() {
 	}
 }
 
-// remove removes the handler from the kind and from all its informers. It may be called repeatedly.
+// remove removes the handler from the kind and all its informers. It is idempotent.
 func (r *registration) remove() (err error) {
 	k := r.of.kind
 	k.mu.Lock()

@@ -16,17 +16,16 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// readThrough lets a cache answer reads of some kinds from the API server, without caching those
-// kinds.
+// readThrough lets a cache serve some kinds from the API server without caching them.
 //
-// Only a program with shards needs that. There, each shard has a manager whose cache holds the
-// shard's share of the objects. The outer manager serves the webhooks. If a webhook read one Pod
-// through the outer manager's client, an ordinary cache would start to hold all Pods, and each
-// replica would need the memory that the shards were meant to divide.
+// It is needed only in a sharded program, where each shard has a manager that caches its share of
+// the objects, and an outer manager serves the webhooks. With an ordinary cache, a webhook that
+// read a single Pod through the outer manager's client would start caching all Pods, and every
+// replica would need the memory that sharding was meant to divide.
 //
-// Such a read must still give the result of a cached read, with the cache's selectors, transforms
-// and field indexes. So an uncached kind is an ordinary kind with ordinary informers. These
-// informers never run, and chooseWay sends all their reads to the API server.
+// The result must still match that of a cached read, including the cache's selectors, transforms
+// and field indexes. An uncached kind is therefore an ordinary kind with ordinary informers, except
+// that they never run and chooseWay sends all their reads to the API server.
 type readThrough struct {
 	// uncached reports whether a kind is divided among the shards, and so must not be cached here.
 	uncached func(kind schema.GroupKind, namespaced bool) bool
@@ -37,8 +36,8 @@ type readThrough struct {
 	kinds sync.Map
 }
 
-// kindFor returns the kind that answers a read from the cache c. For a kind that the shards divide,
-// that is a kind whose informers never run. Every other kind is cached in c as usual.
+// kindFor returns the kind that serves a read from c. If the kind is divided among the shards, its
+// informers never run. Any other kind is cached in c as usual.
 func (t *readThrough) kindFor(ctx context.Context, c *informerCache, key kindKey, target runtime.Object) (*kind, error) {
 	entry, ok := t.kinds.Load(key)
 	if !ok {
@@ -70,8 +69,7 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 
 	form := apiutil.FormOf(list)
 	if all := k.informers(); len(all) > 0 {
-		// An index is added to the informers in their order. So if the last informer can answer the
-		// List, all of them can.
+		// Indexes are added to the informers in order, so if the last one can serve the List, all can.
 		if _, err := all[len(all)-1].store.NewQuery(o, form); err == nil {
 			return nil
 		}
@@ -83,8 +81,8 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 		return err // nil if there is no cache to borrow from
 	}
 	if shardCache.optional.has(k.gvk) {
-		// The CRD of an optional kind may have been installed after Setup. The shard's cache then
-		// has only remembered the indexes. It adds them when it creates the kind.
+		// If an optional kind's CRD was installed after Setup, the shard's cache has only remembered the
+		// indexes so far. Creating the kind there adds them.
 		if _, err := shardCache.ensureKind(ctx, k.kindKey, list); err != nil {
 			return err
 		}

@@ -11,16 +11,17 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// getForController performs a Get, and follows any instructions that a controller or package keep
-// has attached to ctx. bypassesCache says that the client does not read obj from its cache.
+// getForController performs a Get, following any instructions that a controller or package keep has
+// attached to ctx. bypassesCache is true if the client does not read obj from its cache.
 func (c *client) getForController(ctx context.Context, bypassesCache bool, key ObjectKey, obj Object, opts []GetOption) error {
-	// Package keep can ask for the server's copy of a cached object. Such a read is not tracked.
+	// Package keep can ask for a live read of a cached object, which is not tracked.
 	liveGranted := reads.GrantLive(ctx)
 	if liveGranted {
 		return c.getFromServer(ctx, key, obj, opts)
 	}
 
-	// Package keep reads each child in every reconcile, which costs a request if it is not cached.
+	// Package keep reads every child on every reconcile, so an uncached child costs a request each
+	// time.
 	if bypassesCache && reads.AreRepeated(ctx) {
 		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
 	}

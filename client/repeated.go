@@ -73,9 +73,9 @@ func (r *repeatedReads) advise(ctx context.Context, c *client, obj runtime.Objec
 	})
 }
 
-// list calls read, unless the kind was recently found not to be installed. In that case it returns
-// the remembered error, because every attempt would cost a discovery request. If the client has
-// written an object of the kind in the meantime, the kind exists, and list calls read at once.
+// list calls read unless the kind was recently found to be missing, in which case it returns the
+// remembered error to save a discovery request. If the client has written an object of the kind
+// since then, the kind must exist, so list calls read right away.
 func (r *repeatedReads) list(ctx context.Context, c *client, list ObjectList, read func() error) error {
 	kind, err := c.GroupVersionKindFor(list)
 	if err != nil {
@@ -105,7 +105,7 @@ func (r *repeatedReads) list(ctx context.Context, c *client, list ObjectList, re
 	return observer.ObserveRead(ctx, skippedRead, func() error { return noMatchErr })
 }
 
-// recentError returns the NoMatch error that a List of kind got within missingKindTTL, or nil.
+// recentError returns the NoMatch error from a List of kind in the last missingKindTTL, or nil.
 func (r *repeatedReads) recentError(kind schema.GroupVersionKind) error {
 	stored, _ := r.missingKinds.Load(kind)
 	missing, _ := stored.(missingKind)

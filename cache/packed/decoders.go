@@ -45,8 +45,8 @@ func hasUnknownJSONDecoder(t reflect.Type) bool {
 	return result.(bool)
 }
 
-// findJSONDecoder searches t and the types that it contains for hasUnknownJSONDecoder. seen keeps
-// it from looping on recursive types.
+// findJSONDecoder implements hasUnknownJSONDecoder by searching t and the types that it contains.
+// seen prevents infinite recursion on recursive types.
 func findJSONDecoder(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || strings.HasPrefix(t.PkgPath(), "k8s.io/apimachinery/") {
 		return false

@@ -48,10 +48,10 @@ func (r *refresh) readVersion(ctx context.Context, gv schema.GroupVersion, neede
 // readVersions reads the documents of the named versions into the catalog, a few at a time. It
 // returns a map, never nil, with the error of each version that could not be read.
 func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion) ErrResourceDiscoveryFailed {
-	// With several versions, keep reading after a match, because another may be preferred.
+	// With several versions, keep reading after a match, because another version may be preferred.
 	needed := func() bool { return len(names) > 1 || !r.isAnswered() }
 
-	// The group only limits the concurrency. It would keep just the first error, and we need all.
+	// Use the errgroup only to limit concurrency. It keeps just the first error, and we need all.
 	var reads errgroup.Group
 	reads.SetLimit(maxDiscoveryFetches)
 	errs := make([]error, len(names))
@@ -72,9 +72,9 @@ func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion)
 	return versionErrs
 }
 
-// fetchOnce calls fetch for the document at path while it holds that document's lock, unless needed
-// returns false. It passes fetch the number of the new request. If another lookup has requested the
-// document since this refresh began, fetchOnce returns the result of that request instead.
+// fetchOnce calls fetch with the number of a new request while holding the lock for the document at
+// path, unless needed returns false. If another lookup has requested the document since this
+// refresh began, fetchOnce returns that request's result instead.
 func (r *refresh) fetchOnce(ctx context.Context, path string, needed func() bool, fetch func(request int64) error) error {
 	if !needed() {
 		return nil
@@ -112,7 +112,7 @@ type documentLock struct {
 	// users counts the lookups that hold the lock or wait for it. It is guarded by lazyMapper.mu.
 	users int
 
-	// held has an element while the lock is held. Unlike a mutex, a channel lets a lookup stop
+	// held contains a value while the lock is held. Unlike a mutex, a channel lets a lookup stop
 	// waiting when its context ends.
 	held chan struct{}
 
@@ -152,7 +152,7 @@ func (m *lazyMapper) closeDocument(path string) {
 // lock acquires the lock. If it has to wait, it gives up when ctx ends or abandoned is closed, so
 // that abandoned lookups do not pile up while the server hangs.
 func (d *documentLock) lock(ctx context.Context, abandoned <-chan struct{}) error {
-	// Take a free lock even for an abandoned lookup. The select below would choose at random.
+	// Take a free lock even if the lookup was abandoned. The select below would choose at random.
 	select {
 	case d.held <- struct{}{}:
 		return nil

@@ -126,9 +126,9 @@ type refresh struct {
 // response to an older request may lack a kind that was installed just before the lookup.
 func (r *refresh) isFresh(request int64) bool { return request > r.requestsBefore }
 
-// runDetached calls run in a goroutine, and waits until it returns or ctx ends. In the latter case,
-// the requests continue under their own timeouts. Otherwise a discovery that takes longer than
-// every caller's timeout would never finish.
+// runDetached calls run in a goroutine and waits until it returns or ctx ends. If ctx ends first,
+// the requests continue under their own timeouts, because otherwise a discovery that takes longer
+// than every caller's timeout would never finish.
 func (r *refresh) runDetached(ctx context.Context) error {
 	if ctx.Done() == nil || ctx.Err() != nil {
 		return r.run(ctx)
@@ -152,8 +152,8 @@ func (r *refresh) runDetached(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", errAbandoned, context.Cause(ctx))
 }
 
-// run updates the catalog step by step, and stops as soon as it answers the lookup. It returns nil
-// if the catalog then has either the answer or proof that there is no match.
+// run updates the catalog step by step until the catalog can answer the lookup. It returns nil if
+// the catalog ends up with either the answer or proof that there is no match.
 func (r *refresh) run(ctx context.Context) error {
 	if err := r.readMissingRoots(ctx); err != nil {
 		return err
@@ -184,7 +184,7 @@ func (r *refresh) run(ctx context.Context) error {
 		return nil
 	}
 
-	// Try the new versions. They cannot match an exact query, which has named all that it accepts.
+	// Try the new versions, unless the query is exact and so already names every version it accepts.
 	var newVersions []schema.GroupVersion
 	if !r.query.exact() {
 		newVersions = r.versionsToRead()
@@ -205,9 +205,9 @@ func (r *refresh) readMissingRoots(ctx context.Context) error {
 	return nil
 }
 
-// rereadRoot reads the root document of the query's group again, if that can still change the
-// result. triedVersions are the versions that the refresh has just read, and before is the catalog
-// as it was until then.
+// rereadRoot rereads the root document of the query's group if that could still change the result.
+// triedVersions are the versions that the refresh has just read, and before is the catalog from
+// before it read them.
 func (r *refresh) rereadRoot(ctx context.Context, before *catalog, triedVersions []schema.GroupVersion) error {
 	path := apiPath(r.query.group)
 	needed := func() bool { return r.needsRoot(before) }
@@ -256,8 +256,8 @@ func (r *refresh) needsRoot(before *catalog) bool {
 	return lastRoot.aggregated && r.lostVersion(before)
 }
 
-// lostVersion reports whether a version that the query covers was in the earlier catalog before,
-// but is missing from the current one.
+// lostVersion reports whether a version that the query covers is present in before but missing from
+// the current catalog.
 func (r *refresh) lostVersion(before *catalog) bool {
 	c := r.mapper.current.Load()
 	return slices.ContainsFunc(before.versions, func(v version) bool {

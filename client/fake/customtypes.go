@@ -14,11 +14,11 @@ import (
 	"github.com/wherry-dev/wherry/internal/convert"
 )
 
-// The field manager reads and fills Go types by reflection, which panics at an unexported field.
-// So it uses JSON for all types but Kubernetes' own.
+// The field manager reads and fills Go types by reflection, which panics on an unexported field. To
+// avoid that, all types other than Kubernetes' own are converted through JSON.
 
-// unstructuredIfCustom returns the form of obj that a type converter can read. defaultKind is for a
-// type without TypeMeta.
+// unstructuredIfCustom returns obj in a form that a type converter can read. defaultKind is used if
+// obj does not state its kind.
 func unstructuredIfCustom(obj runtime.Object, defaultKind schema.GroupVersionKind) (runtime.Object, error) {
 	if !convert.NeedsJSON(obj) {
 		return obj, nil
@@ -33,7 +33,8 @@ func unstructuredIfCustom(obj runtime.Object, defaultKind schema.GroupVersionKin
 	return u, nil
 }
 
-// jsonConvertor decodes an unstructured object into its Go type before the scheme would.
+// jsonConvertor decodes an unstructured object into its Go type itself, instead of leaving that to
+// the scheme.
 type jsonConvertor struct{ *runtime.Scheme }
 
 func (c jsonConvertor) ConvertToVersion(in runtime.Object, target runtime.GroupVersioner) (runtime.Object, error) {
@@ -49,7 +50,7 @@ func (c jsonConvertor) ConvertToVersion(in runtime.Object, target runtime.GroupV
 	}
 
 	if err := convert.FromUnstructured(u.UnstructuredContent(), obj); err != nil {
-		// This is the text of the scheme's own error.
+		// Use the same wording as the scheme's own error.
 		return nil, fmt.Errorf("unable to convert unstructured object to %v: %w", gvk, err)
 	}
 	return c.Scheme.ConvertToVersion(obj, target)

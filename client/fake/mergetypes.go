@@ -13,10 +13,10 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 )
 
-// The API of managedfields has types from structured-merge-diff: v6 in apimachinery v0.37, and v7
-// in v0.38. To build with both, this package imports neither, and lets the compiler infer those
-// types. That is the only purpose of the type parameters and constructors in this file. Once go.mod
-// requires v0.38, replace them with the types that the comments name.
+// The managedfields API uses types from structured-merge-diff, which is v6 in apimachinery v0.37
+// and v7 in v0.38. To build with both, this package imports neither and lets the compiler infer
+// those types. That is the only purpose of the type parameters and constructors in this file. Once
+// go.mod requires v0.38, replace them with the types named in the comments.
 
 // typeConverter is managedfields.TypeConverter, with typed.ValidationOptions as Option and
 // *typed.TypedValue as Value.
@@ -79,8 +79,8 @@ func (c jsonTypeConverter[Option, Value]) ObjectToTyped(obj runtime.Object, opts
 	return c.typeConverter.ObjectToTyped(readable, opts...)
 }
 
-// customConverter reads each object with the result of customConverterOf. The way back needs no
-// schema, so the embedded converter does that.
+// customConverter converts each object with the converter that customConverterOf returns for its
+// kind. Converting back requires no schema, so that is left to the embedded converter.
 type customConverter[Option, Value any] struct{ typeConverter[Option, Value] }
 
 func withCustomSchema[Option, Value any](c typeConverter[Option, Value]) customConverter[Option, Value] {
@@ -114,8 +114,8 @@ type newFieldManager[Filters any] = func(
 	schema.GroupVersionKind, schema.GroupVersion, string, Filters,
 ) (*managedfields.FieldManager, error)
 
-// filtersFor returns the last argument of a constructor, which limits the fields that a write owns.
-// The result is a map[fieldpath.APIVersion]fieldpath.Filter.
+// filtersFor returns the last argument of the field manager's constructor, which limits the fields
+// that a write owns. The result is a map[fieldpath.APIVersion]fieldpath.Filter.
 func filtersFor[Version ~string, Filter interface{ Filter(*Set) *Set }, Set any, SetPointer fieldSet[Set]](
 	_ newFieldManager[map[Version]Filter], version schema.GroupVersion, owned ownedFields,
 ) map[Version]Filter {

@@ -76,8 +76,8 @@ func withChanges(sent, before, after map[string]any) map[string]any {
 	return sent
 }
 
-// onlyFieldsOf returns the decoded JSON value full, reduced at every level to the fields that sent
-// has too. A list whose length differs between the two is kept whole.
+// onlyFieldsOf recursively reduces the decoded JSON value full to the fields that also appear in
+// sent. A list whose length differs between the two is kept whole.
 func onlyFieldsOf(sent, full any) any {
 	switch full := full.(type) {
 	case map[string]any:

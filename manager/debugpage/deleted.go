@@ -15,8 +15,8 @@ import (
 // deletedFact is shown on the page of an object that is marked as deleted.
 const deletedFact = "This object is not in the cache. It was deleted, has never existed, or is not selected by the cache's options."
 
-// markDeleted marks the objects that are not in the cache. The recorded events cannot be used for
-// this: a predicate may have dropped the delete event, and a deleted child may have the same name
+// markDeleted marks the objects that are not in the cache. It cannot rely on the recorded events,
+// because a predicate may have dropped the delete event, and a deleted child may have the same name
 // as its owner.
 func markDeleted(objects []Object, checker extension.AbsenceChecker) {
 	if len(objects) == 0 {

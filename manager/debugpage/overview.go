@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// Shard is a part of the objects that one replica reconciles.
+// Shard describes one share of the objects, which a single replica reconciles.
 type Shard struct {
 	Number int    `json:"number"`
 	Owner  string `json:"owner"` // the replica; empty if there is none
@@ -113,8 +113,8 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 	}
 }
 
-// arePacked reports whether the objects of a and b together are all packed. An entry without
-// objects only reflects its options, so it does not count if the other entry has some.
+// arePacked reports whether all objects of a and b are packed. An empty entry reflects only its
+// options, so it is ignored if the other entry has objects.
 func arePacked(a, b cache.KindContents) bool {
 	switch {
 	case a.Objects == 0 && b.Objects > 0:

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// waiting returns what o is waiting for after its latest run, in the form "Reason: message". It
-// returns "" if o is not waiting, or is gone: if a predicate drops the delete event, no further run
-// ends the wait.
+// waiting returns what o is waiting for after its latest run, in the form "Reason: message", or ""
+// if o is not waiting. It also returns "" if o is gone, because a predicate may have dropped the
+// delete event, leaving no later run to end the wait.
 func (o *Object) waiting() string {
 	if n := len(o.Runs); n > 0 && !o.deleted {
 		return o.Runs[n-1].Waiting

@@ -22,16 +22,15 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
-// leaderLease keeps replicas with shards and replicas without shards from working at the same time.
-// Both kinds of replica run during the rollout that turns shards on or off, and they would
-// reconcile the same objects.
+// leaderLease keeps sharded and unsharded replicas from working at the same time. Both run during
+// the rollout that turns sharding on or off, and would otherwise reconcile the same objects.
 //
-// A replica without shards knows only ordinary leader election: it works while it holds the Lease
-// named LeaderElectionID, the leader's lease. So the replicas with shards hold that lease too. They
-// hold it together, under the shared identity routing.AllReplicas, and each of them renews it. A
-// replica without shards sees a leader that keeps renewing, and waits.
+// An unsharded replica knows only ordinary leader election: it works while it holds the Lease named
+// LeaderElectionID, which we call the leader's lease. To lock it out, the sharded replicas hold
+// that lease jointly, under the shared identity routing.AllReplicas, and each of them renews it. An
+// unsharded replica sees a leader that keeps renewing, and waits.
 //
-// That is safe only if the leader's lease ends after the lease of every shard. Two rules ensure it:
+// This is safe only if the leader's lease outlasts every shard's lease, which two rules ensure:
 //
 //   - A replica writes a shard's lease only within margin after it has renewed the leader's lease.
 //   - The leader's lease lasts for margin plus the duration of a shard's lease.
@@ -59,18 +58,17 @@ type leaderLease struct {
 	renewedAt atomic.Pointer[time.Time]
 }
 
-// margin is how long the leases of shards may be written after each renewal of the leader's lease.
+// margin is how long shard leases may be written after each renewal of the leader's lease.
 func (l *leaderLease) margin() time.Duration { return 2 * l.timing.RenewDeadline }
 
-// coversUntil returns the latest time at which this replica may write a shard's lease. A shard's
-// lease that is written later could outlast the leader's lease. Before the first renewal, the
-// result is in the past.
+// coversUntil returns the latest time at which this replica may write a shard's lease without the
+// risk that it outlasts the leader's lease. Before the first renewal, the result is in the past.
 func (l *leaderLease) coversUntil() time.Time {
 	return ptr.Deref(l.renewedAt.Load(), time.Time{}).Add(l.margin())
 }
 
-// hold acquires or renews the leader's lease for all replicas with shards. If a replica without
-// shards is the leader, hold leaves the lease alone and returns the identity of that replica.
+// hold acquires or renews the leader's lease on behalf of all sharded replicas. If an unsharded
+// replica is the leader, hold leaves the lease alone and returns that replica's identity.
 func (l *leaderLease) hold(ctx context.Context) (otherLeader string, err error) {
 	sentAt := time.Now()
 	if l.hasJoined() {
@@ -93,16 +91,16 @@ func (l *leaderLease) hold(ctx context.Context) (otherLeader string, err error) 
 	return otherLeader, err
 }
 
-// hasJoined reports whether this replica has read the lease and found it held by the replicas with
-// shards, so that it can try a renewal without reading it again.
+// hasJoined reports whether this replica has seen the lease held by the sharded replicas, in which
+// case it can try to renew the lease without reading it again.
 func (l *leaderLease) hasJoined() bool { return l.seconds != 0 }
 
-// renew sets the renewTime, provided that the replicas with shards still hold the lease, and its
+// renew sets the renewTime, provided that the sharded replicas still hold the lease and its
 // duration is still l.seconds.
 //
-// All replicas renew the same lease. With an Update, each renewal would conflict with that of
-// another replica. So renew sends a JSON patch, which tests the holder and the duration instead of
-// the resourceVersion.
+// All replicas renew the same lease, so their Updates would conflict with each other. renew
+// therefore sends a JSON patch that tests the holder and the duration instead of the
+// resourceVersion.
 func (l *leaderLease) renew(ctx context.Context) error {
 	patch := fmt.Appendf(nil, `[{"op":"test","path":"/spec/holderIdentity","value":%q},
 		{"op":"test","path":"/spec/leaseDurationSeconds","value":%d}, {"op":"add","path":"/spec/renewTime","value":%q}]`,
@@ -110,9 +108,9 @@ func (l *leaderLease) renew(ctx context.Context) error {
 	return l.client.Patch(ctx, l.empty(), client.RawPatch(types.JSONPatchType, patch))
 }
 
-// acquire reads the lease, and takes it for the replicas with shards if it is missing, free or
-// expired. If other replicas with shards hold it, acquire joins them. If a replica without shards
-// holds it, acquire returns the identity of that replica.
+// acquire reads the lease and takes it for the sharded replicas if it is missing, free or expired.
+// If other sharded replicas hold it, acquire joins them. If an unsharded replica holds it, acquire
+// returns that replica's identity.
 func (l *leaderLease) acquire(ctx context.Context) (otherLeader string, err error) {
 	lease := l.empty()
 	err = l.client.Get(ctx, l.key, lease)
@@ -121,9 +119,9 @@ func (l *leaderLease) acquire(ctx context.Context) (otherLeader string, err erro
 	}
 	exists := err == nil
 
-	// client-go's leader election compares renewal times in whole seconds. If two renewals fall
-	// into the same second, a waiting replica counts from the first one, and would take over up to
-	// a second early. So the lease lasts one second longer.
+	// Add one second, because client-go's leader election compares renewal times in whole seconds. If
+	// two renewals fall within the same second, a waiting replica counts from the first, and would
+	// take over up to a second early.
 	minSeconds := seconds(l.margin()+l.timing.LeaseDuration) + 1
 
 	spec := &lease.Spec
@@ -153,14 +151,14 @@ func (l *leaderLease) acquire(ctx context.Context) (otherLeader string, err erro
 	return "", l.client.Update(ctx, lease)
 }
 
-// release frees the leader's lease when the last replica with shards stops, so that a replica
-// without shards need not wait until the lease expires. If any replica or shard still has a lease
-// of its own, release does nothing.
+// release frees the leader's lease when the last sharded replica stops, so that an unsharded
+// replica doesn't have to wait for it to expire. It does nothing while any replica or shard still
+// holds a lease of its own.
 //
-// Another replica may start just after release has listed those leases. That replica renews the
-// leader's lease before it takes a shard. If its renewal comes first, the Update here conflicts,
-// and the lease stays held. If the Update comes first, the renewal fails its test of the holder,
-// and the new replica must acquire the lease like any other.
+// It is safe for another replica to start just after release has listed those leases, because that
+// replica renews the leader's lease before it takes a shard. If its renewal comes first, the Update
+// here conflicts and the lease stays held. If the Update comes first, the renewal fails its test of
+// the holder, and the new replica must acquire the lease in the usual way.
 func (l *leaderLease) release(ctx context.Context, others *leases) error {
 	lease := l.empty()
 	if err := l.client.Get(ctx, l.key, lease); err != nil {

@@ -13,18 +13,18 @@ import (
 	"github.com/wherry-dev/wherry/client/fake"
 )
 
-// This file has the cases that compare the fake client's Create with that of a real API server.
+// The cases in this file compare the fake client's Create with that of a real API server.
 //
-// A case asserts nothing itself. It makes calls through a Run, which records each returned object
-// or error, and the tests compare that record with the server's in testdata/answers.json. That is
-// why the cases discard errors. The comment of each case says what the server does.
+// A case makes no assertions, which is why it can discard errors. It makes its calls through a Run,
+// which records each returned object or error, and the tests compare that record with the server's
+// in testdata/answers.json. Each case's comment describes what the server does.
 //
 //   - r.Create, r.Get and r.Patch make a call and record its response.
 //   - r.Say records a value that the case has computed.
 //   - r.Made creates an object, and r.C is the plain client. Neither records anything.
 //
-// A case also names the optional behaviours that the fake client needs in order to respond like the
-// server. Those that record a created object need the set answersCreated, for its UID and the like.
+// A case also lists the optional behaviours that the fake client needs in order to respond like the
+// server. Cases that record a created object need answersCreated, for the UID and similar fields.
 
 const (
 	mainNamespace = "a" // exists at the start of each case
@@ -80,8 +80,8 @@ func createCasesFor(f form) []Case {
 	)
 }
 
-// A createVariant says how one Create differs from that of a plain, valid object. Only the name is
-// required.
+// A createVariant describes how a Create differs from creating a plain, valid object. Only the name
+// is required.
 type createVariant struct {
 	name   string
 	needs  fake.Behaviour
@@ -128,7 +128,7 @@ var createVariants = []createVariant{
 		},
 	},
 	{
-		// The prefix is cut, so that the name has 63 characters.
+		// The prefix is truncated so that the name is 63 characters long.
 		name:  "long generateName",
 		needs: answersCreated,
 		change: func(o client.Object) {
@@ -143,7 +143,7 @@ var createVariants = []createVariant{
 		change: func(o client.Object) { o.SetName("") },
 	},
 	{
-		// Both refuse it, but with different errors; see Differences.
+		// The fake and the server both reject this, but with different errors; see Differences.
 		name:   "with a resourceVersion",
 		change: func(o client.Object) { o.SetResourceVersion("5") },
 	},
@@ -175,13 +175,13 @@ var createVariants = []createVariant{
 		change: func(o client.Object) { o.SetCreationTimestamp(metav1.Unix(0, 0)) },
 	},
 	{
-		// Invalid: a name has no capitals or underscores.
+		// Invalid: a name must not contain capitals or underscores.
 		name:   "bad name",
 		needs:  fake.Validation,
 		change: func(o client.Object) { o.SetName("Bad_Name") },
 	},
 	{
-		// Invalid: the key is no qualified name.
+		// Invalid: the key is not a qualified name.
 		name:   "bad label",
 		needs:  fake.Validation,
 		change: func(o client.Object) { o.SetLabels(map[string]string{"bad label!": "x"}) },
@@ -234,7 +234,7 @@ var createVariants = []createVariant{
 		opts:  []client.CreateOption{client.DryRunAll},
 	},
 	{
-		// Invalid: the only mode of a dry run is "All".
+		// Invalid: "All" is the only dry-run mode.
 		name: "bad dry run",
 		opts: []client.CreateOption{&client.CreateOptions{DryRun: []string{"Some"}}},
 	},
@@ -246,7 +246,7 @@ var createVariants = []createVariant{
 	},
 }
 
-// createExisting gets AlreadyExists for a name that is taken, also in a dry run.
+// createExisting reuses a name, which fails with AlreadyExists even in a dry run.
 func createExisting(r *Run, f form) {
 	r.Made(f.make(r, mainNamespace, objectName))
 
@@ -254,7 +254,7 @@ func createExisting(r *Run, f form) {
 	_ = r.Create(f.make(r, mainNamespace, objectName), client.DryRunAll)
 }
 
-// createInTerminatingNamespace gets Forbidden in a namespace that is being deleted.
+// createInTerminatingNamespace creates an object in a terminating namespace, which is Forbidden.
 func createInTerminatingNamespace(r *Run, f form) {
 	const terminating = "bye"
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Name(terminating)}}
@@ -276,19 +276,19 @@ func createInTerminatingNamespace(r *Run, f form) {
 	}
 }
 
-// createWithStatus gets a Widget without its status, which only the status subresource can write.
+// createWithStatus sends a status, which is dropped: only the status subresource can write it.
 func createWithStatus(r *Run) {
 	widget := r.widget(mainNamespace, objectName)
 	widget.Object["status"] = map[string]any{"phase": "Ready"}
 	_ = r.Create(widget, caseManager)
 }
 
-// createUnknownFieldStrictly gets a BadRequest that names the unknown field.
+// createUnknownFieldStrictly sends an unknown field, which causes a BadRequest naming the field.
 func createUnknownFieldStrictly(r *Run) {
 	_ = r.Create(misspelledConfigMap(r), client.FieldValidation(metav1.FieldValidationStrict))
 }
 
-// createUnknownFieldLeniently gets the ConfigMap without the unknown field.
+// createUnknownFieldLeniently sends an unknown field, which the server drops.
 func createUnknownFieldLeniently(r *Run) {
 	_ = r.Create(misspelledConfigMap(r), client.FieldValidation(metav1.FieldValidationIgnore), caseManager)
 }
@@ -300,14 +300,14 @@ func misspelledConfigMap(r *Run) client.Object {
 	return configMap
 }
 
-// createFieldOfWrongType gets BadRequest for a string in the place of a map.
+// createFieldOfWrongType sends a string in place of a map, which causes a BadRequest.
 func createFieldOfWrongType(r *Run) {
 	configMap := asUnstructured(r.configMap(mainNamespace, objectName))
 	configMap.Object["data"] = "x"
 	_ = r.Create(configMap)
 }
 
-// createLargeNumbers gets a large integer back exactly, from Create and from an unrelated Patch.
+// createLargeNumbers sends a large integer, which survives both the Create and an unrelated Patch.
 func createLargeNumbers(r *Run) {
 	const large int64 = 1<<53 + 1 // the first integer that a float64 cannot hold
 	widget := r.widget(mainNamespace, objectName)
@@ -327,20 +327,20 @@ func createLargeNumbers(r *Run) {
 	r.Say("exactly", isExact())
 }
 
-// createMetadataOnly gets an error from a real client, which sends no PartialObjectMetadata. The
-// fake client accepts it on purpose; see Differences.
+// createMetadataOnly creates a PartialObjectMetadata, which a real client refuses to send. The fake
+// client accepts it on purpose; see Differences.
 func createMetadataOnly(r *Run) {
 	_ = r.Create(metadata(r.configMap(mainNamespace, objectName), configMapKind))
 }
 
-// createUnknownKind gets a NoMatch error for a kind that has no CustomResourceDefinition.
+// createUnknownKind uses a kind without a CustomResourceDefinition, which causes a NoMatch error.
 func createUnknownKind(r *Run) {
 	obj := r.widget(mainNamespace, objectName)
 	obj.SetKind("Gizmo")
 	_ = r.Create(obj)
 }
 
-// createTwoObjects gets two different UIDs.
+// createTwoObjects creates two objects, which are assigned different UIDs.
 func createTwoObjects(r *Run) {
 	first := r.configMap(mainNamespace, "x")
 	second := r.configMap(mainNamespace, "y")

@@ -5,15 +5,15 @@ package conformance
 
 // Difference is an intended difference between the responses of the fake client and the server.
 type Difference struct {
-	// Case is the name of a case. A * matches one part of it.
+	// Case is the name of the case. A * matches one segment of the name.
 	Case string
-	// Field is a part of the line that Diff returns.
+	// Field is a substring of the line that Diff returns.
 	Field string
 	// Why is the reason for the difference.
 	Why string
 }
 
-// Differences contains all of them. A test fails if one no longer exists.
+// Differences lists every intended difference. A test fails if one of them no longer occurs.
 var Differences = []Difference{
 	{"create/*/with a resourceVersion", "error.", "tests rely on the BadRequest of controller-runtime's fake; the server returns 500"},
 	{"create/metadata form", "", "tests create metadata-only objects as fixtures; a real client rejects them before sending a request"},

@@ -23,8 +23,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// rootCA is the name of a ConfigMap that every namespace of a real cluster has. The volume for a
-// service account token refers to it, so the checks below assume that it exists.
+// rootCA names a ConfigMap that exists in every namespace of a real cluster. Service account token
+// volumes refer to it, so the checks below assume that it exists.
 const rootCA = "kube-root-ca.crt"
 
 // references checks the Secrets, ConfigMaps and PVCs that one pod needs in order to start. It reads
@@ -97,7 +97,7 @@ func (r *references) checkConfigMap(name string, optional *bool, items []core.Ke
 	return err
 }
 
-// checkSecretKey checks that the key that an environment variable requires exists.
+// checkSecretKey checks that the Secret key required by an environment variable exists.
 func (r *references) checkSecretKey(ref *core.SecretKeySelector) error {
 	if ptr.Deref(ref.Optional, false) {
 		return nil
@@ -165,7 +165,7 @@ func (r *references) environment(c *core.Container) error {
 	return nil
 }
 
-// unmountable returns a message for each volume that a container uses and that cannot be mounted.
+// unmountable returns a message for each volume that a container uses but cannot mount.
 func (r *references) unmountable() (messages []string) {
 	mounts, devices, _ := volumeutil.GetPodVolumeNames(r.pod, false)
 	for _, v := range r.pod.Spec.Volumes {
