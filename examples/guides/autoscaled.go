@@ -13,11 +13,11 @@ import (
 )
 
 // Autoscaled returns the child to pass to Apply for a Deployment that a HorizontalPodAutoscaler
-// scales. Set the replicas of desired to the autoscaler's minimum, or to 0 to stop the pods.
+// scales. Set desired's replica count to the autoscaler's minimum, or to 0 to stop the pods.
 //
-// The autoscaler ignores a Deployment that others have scaled to 0, so the operator must set the
-// number on the way to 0 and on the way back. Do not use this function if the autoscaler itself
-// scales to 0, as with KEDA or with minReplicas 0: it would start the pods again at once.
+// The autoscaler ignores a Deployment that someone else has scaled to 0, so the operator must set
+// the replica count itself when scaling to and from 0. Do not use this function if the autoscaler
+// can scale to 0, as with KEDA or minReplicas 0, because it would immediately restart the pods.
 func Autoscaled(
 	ctx context.Context, c client.Reader, desired *appsv1.Deployment,
 ) (client.Object, error) {
@@ -26,7 +26,7 @@ func Autoscaled(
 		return desired, client.IgnoreNotFound(err)
 	}
 
-	// Without the rule Initial, Apply sets the number of replicas.
+	// Omit the Initial rule so that Apply sets the replica count.
 	if *stored.Spec.Replicas == 0 || *desired.Spec.Replicas == 0 {
 		return desired, nil
 	}

@@ -14,14 +14,14 @@ import (
 
 func RestrictCache(options *ctrl.Options) {
 	options.Cache = cache.Options{
-		// Cache only the objects in the namespace shop. Cluster-scoped kinds are not affected.
+		// Cache only objects in the shop namespace. Cluster-scoped kinds are not affected.
 		DefaultNamespaces: map[string]cache.Config{"shop": {}},
-		// Of the ConfigMaps in that namespace, cache only those with the label app=web.
+		// Within that namespace, cache only the ConfigMaps with the label app=web.
 		ByObject: map[client.Object]cache.ByObject{
 			&corev1.ConfigMap{}: {Label: labels.SelectorFromSet(labels.Set{"app": "web"})},
 		},
 	}
 
-	// Cache no Secrets. Each read of a Secret goes to the API server.
+	// Don't cache Secrets, so that every read of a Secret goes to the API server.
 	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
 }

@@ -87,7 +87,7 @@ func deployment(site *v1alpha1.Site) *appsv1.Deployment {
 	}
 }
 
-// container has the resources that a quota asks for, and passes Pod Security "restricted".
+// container sets the resources that a quota requires, and passes "restricted" Pod Security.
 func container(site *v1alpha1.Site, name string, args ...string) corev1.Container {
 	return corev1.Container{
 		Name:  name,

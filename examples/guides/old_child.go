@@ -13,8 +13,8 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// DeleteOldPolicy deletes the NetworkPolicy that a release without keep.Children has created. Call
-// it after children.Apply has succeeded, if the spec wants no policy.
+// DeleteOldPolicy deletes a NetworkPolicy created by a release that did not use keep.Children. If
+// the spec calls for no policy, call it after children.Apply has succeeded.
 func DeleteOldPolicy(ctx context.Context, c client.Client, owner client.Object) error {
 	var old networkingv1.NetworkPolicy
 	if err := c.Get(ctx, client.ObjectKeyFromObject(owner), &old); err != nil {

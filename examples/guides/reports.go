@@ -16,7 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/examples/guides/v1alpha1" // replace with your API package
 )
 
-// ReadyWithReason ends a reconcile that has applied server.
+// ReadyWithReason finishes a reconcile that has applied server, with a custom Ready reason.
 func ReadyWithReason(
 	ctx context.Context, site *v1alpha1.Site, server *appsv1.Deployment,
 ) (ctrl.Result, error) {
@@ -27,7 +27,7 @@ func ReadyWithReason(
 
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
-// RecordEvents returns a function for the field OnChange of keep.Children.
+// RecordEvents returns a function for the OnChange field of keep.Children.
 func RecordEvents(events recorder.EventRecorder) func(context.Context, keep.Change) {
 	return func(_ context.Context, c keep.Change) {
 		events.Eventf(c.Owner, c.Child, corev1.EventTypeNormal, "ChildChanged", string(c.Action),

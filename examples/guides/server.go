@@ -20,9 +20,10 @@ import (
 	"github.com/wherry-dev/wherry/examples/guides/v1alpha1" // replace with your API package
 )
 
-// SyncServer adds the scale subresource, spec.suspend and an optional ServiceMonitor to
-// SyncInStages. It needs children.go and stages.go. Apply any other child, such as a PVC, below the
-// check of spec.suspend, or the operator will recreate it while somebody is replacing it by hand.
+// SyncServer extends SyncInStages with the scale subresource, spec.suspend and an optional
+// ServiceMonitor. It depends on children.go and stages.go. Apply any other child, such as a PVC,
+// after the spec.suspend check, or the operator will recreate it while someone is replacing it by
+// hand.
 func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 	stored, err := r.reportScale(ctx, site)
 	if err != nil {
@@ -41,9 +42,9 @@ func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (c
 	return result, errors.Join(err, r.applyMonitor(ctx, site))
 }
 
-// reportScale fills in the status fields that the scale subresource shows. It reads the stored
-// Deployment, because ApplyStages does not populate the children of a waiting stage. It returns
-// that Deployment, or nil if the Site has none.
+// reportScale fills in the status fields behind the scale subresource. It reads the stored
+// Deployment, because ApplyStages does not populate the children of a waiting stage, and returns
+// it, or nil if the Site has none.
 func (r *SiteReconciler) reportScale(
 	ctx context.Context, site *v1alpha1.Site,
 ) (*appsv1.Deployment, error) {
@@ -53,7 +54,7 @@ func (r *SiteReconciler) reportScale(
 		return nil, err
 	}
 
-	// An autoscaler finds the pods by this selector.
+	// An autoscaler uses this selector to find the pods.
 	site.Status.Selector = metav1.FormatLabelSelector(desired.Spec.Selector)
 
 	if !metav1.IsControlledBy(stored, site) {
@@ -94,8 +95,8 @@ func (r *SiteReconciler) applyMonitor(ctx context.Context, site *v1alpha1.Site) 
 	return err
 }
 
-// serviceMonitor is unstructured, so it needs neither Prometheus' Go module nor a line in the
-// scheme. It finds the Service by its label, and the port by its name.
+// serviceMonitor returns an unstructured ServiceMonitor, which requires neither Prometheus' Go
+// module nor an entry in the scheme. It selects the Service by label and the port by name.
 func serviceMonitor(site *v1alpha1.Site) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "monitoring.coreos.com/v1",

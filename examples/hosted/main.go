@@ -1,11 +1,11 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command hosted is an operator for something outside the cluster: it manages a database at a
-// provider for each Database object. The provider is a fake, which the command serves on a loopback
-// address. docs/outside.md explains the operator.
+// Command hosted is an operator for resources outside the cluster: for each Database object, it
+// manages a database at a hosting provider. The provider is a fake, which the command serves on a
+// loopback address. docs/outside.md explains the operator.
 //
-// Try it on the API server of make run:
+// To try it on the API server that make run starts:
 //
 //	export KUBECONFIG=$PWD/.wherry/kubeconfig
 //	kubectl apply -f examples/hosted/api/crd.yaml
@@ -19,7 +19,7 @@
 //	kubectl get databases,secrets,events
 //	kubectl delete -f examples/hosted/sample.yaml
 //
-// The fake forgets its databases when the command ends. After a restart, their objects are Stalled
+// The fake loses its databases when the command exits, so after a restart their objects are Stalled
 // with the reason Lost.
 package main
 
@@ -59,8 +59,8 @@ func run() error {
 		return err
 	}
 
-	// Secrets are not cached, because the cache would hold all Secrets of the cluster. Port 0 picks
-	// a free port, so the example can run beside other operators.
+	// Don't cache Secrets, because the cache would load every Secret in the cluster. Port 0 picks a
+	// free port, so that the example can run alongside other operators.
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
 		Scheme: scheme,
 		Client: client.Options{

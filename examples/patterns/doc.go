@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package patterns has a small reconciler for each row of the table in docs/patterns.md.
-// Copy the one that you need:
+// Package patterns contains a small reconciler for each row of the table in docs/patterns.md. Copy
+// the one that you need:
 //
 //   - backup.go runs Jobs on a schedule.
 //   - token.go rotates a token in a Secret.
@@ -11,7 +11,7 @@
 //   - gateway.go builds one table from many objects, and route.go writes their status.
 //   - secrets.go copies Secrets into all namespaces, and othersecrets.go reads those that are not
 //     cached.
-//   - remote.go keeps children in another cluster, and spokes.go has the clients for it.
+//   - remote.go manages children in another cluster, using the clients in spokes.go.
 //
 // The tests are in test/integration/patterns.
 package patterns

@@ -27,17 +27,17 @@ type RouteReconciler struct {
 	client.Client
 }
 
-// SetupWithManager adds the controller, and an index of the Routes by host. With the index, a
-// reconcile reads only the Routes of one host, so only their changes start it again. If it listed
-// all Routes, TrackReads would reconcile every Route after each change. The filter keeps a new
-// status of one Route from reconciling the others.
+// SetupWithManager adds the controller and indexes the Routes by host. Thanks to the index, a
+// reconcile reads only the Routes for one host, so only changes to those trigger it again. If it
+// listed all Routes, TrackReads would reconcile every Route after each change. The event filter
+// keeps one Route's status update from triggering reconciles of the others.
 func (r *RouteReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager) error {
 	host := func(route client.Object) []string { return []string{hostOf(route.(*api.Route))} }
 	if err := mgr.GetFieldIndexer().IndexField(ctx, &api.Route{}, "host", host); err != nil {
 		return err
 	}
 
-	// With several workers, two Routes could both see that a host is free, and both record it.
+	// Use a single worker, or two Routes could both see that a host is free and both claim it.
 	return ctrl.NewControllerManagedBy(mgr).
 		For(&api.Route{}, builder.IgnoreOwnStatus).
 		TrackReads().
@@ -68,7 +68,7 @@ func (r *RouteReconciler) sync(ctx context.Context, route *api.Route) (ctrl.Resu
 		route.Status.Host = ""
 		taken := keep.Stalled("HostTaken", "another Route has the host %s", route.Spec.Host)
 
-		// No retry is needed: a change of the other Route starts a reconcile.
+		// No retry is needed, because a change to the other Route triggers a reconcile.
 		return ctrl.Result{}, reconcile.TerminalError(taken)
 	}
 
@@ -76,8 +76,8 @@ func (r *RouteReconciler) sync(ctx context.Context, route *api.Route) (ctrl.Resu
 	return ctrl.Result{}, nil
 }
 
-// hostOf returns the host that a Route asks for, in lower case and without a final dot. Otherwise a
-// Route could take another's host by asking for "Example.com." instead of "example.com".
+// hostOf returns a Route's host in lowercase and without a trailing dot, so that a Route can't take
+// another's host by asking for "Example.com." instead of "example.com".
 func hostOf(route *api.Route) string {
 	return strings.ToLower(strings.TrimSuffix(route.Spec.Host, "."))
 }

@@ -19,12 +19,12 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// maxSpokes is how many clients are kept. Nothing removes the client of a deleted Secret, so this
-// limits the memory. Keep it above the number of Secrets in use.
+// maxSpokes limits the number of cached clients. The limit bounds memory use, since nothing else
+// removes the client of a deleted Secret. Keep it above the number of Secrets in use.
 const maxSpokes = 1000
 
-// spokeClients keeps one client for each kubeconfig Secret. Clients are reused, because a new one
-// first asks its API server for the list of all kinds.
+// spokeClients caches one client per kubeconfig Secret, because each new client has to run API
+// discovery first.
 type spokeClients struct {
 	scheme *runtime.Scheme
 
@@ -32,7 +32,7 @@ type spokeClients struct {
 	bySecret *lru.Cache // from client.ObjectKey to spokeClient
 }
 
-// spokeClient is a client, and the kubeconfig from which it was created.
+// spokeClient pairs a client with the kubeconfig that it was created from.
 type spokeClient struct {
 	client     client.Client
 	kubeconfig string
@@ -74,7 +74,7 @@ func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 		return nil, errors.New(`the key "kubeconfig" must have a kubeconfig with a current-context`)
 	}
 
-	// This check comes first, because ClientConfig already reads the files.
+	// Check this before calling ClientConfig, which would already read the files.
 	if err := checkSelfContained(parsed); err != nil {
 		return nil, err
 	}
@@ -96,8 +96,8 @@ func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 // yamlLine matches the part of a YAML error that has the line number.
 var yamlLine = regexp.MustCompile(`yaml: line \d+`)
 
-// redact replaces an error of client-go, which can quote credentials, with one that names only the
-// problem. Of the original, it keeps at most a line number.
+// redact replaces a client-go error, which can quote credentials, with one that only names the
+// problem. At most a line number is kept from the original.
 func redact(err error, problem string) error {
 	if line := yamlLine.FindString(err.Error()); line != "" {
 		problem = "cannot be parsed (" + line + ")"

@@ -24,24 +24,24 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=tokens/finalizers,verbs=update
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;update
 
-// rotatedAnnotation records when a Secret got its current token.
+// rotatedAnnotation records when a Secret's current token was generated.
 const rotatedAnnotation = "patterns.example.com/rotated"
 
-// TokenReconciler keeps a random token in a Secret, and replaces it when it is too old. The Secret
-// has the current token under the key "token", and the one before it under "previous".
+// TokenReconciler maintains a random token in a Secret and rotates it when it is too old. The
+// Secret holds the current token under the "token" key and the one before it under "previous".
 //
-// If "token" is removed or emptied, the reconciler generates a new token at once, and keeps
-// "previous". If a user edits a token or adds a key, the reconciler keeps that change, and rotates
-// at the usual time.
+// If "token" is removed or emptied, the reconciler generates a new token immediately and preserves
+// "previous". If a user edits a token or adds a key, it preserves the change and rotates at the
+// usual time.
 //
-// A Secret that was restored from a backup still has rotatedAnnotation. The reconciler adopts such
-// a Secret with its tokens, and rotates at the usual time. Any other Secret with the Token's name
-// is left alone, and the Token is Stalled with the reason NameTaken.
+// A Secret restored from a backup still carries rotatedAnnotation, so the reconciler adopts it with
+// its tokens and rotates at the usual time. Any other Secret with the Token's name is left alone,
+// and the Token becomes Stalled with the reason NameTaken.
 //
-// It writes Data, and not StringData. Only an API server converts StringData, so a test with the
-// fake client would find no token. An outdated read of the Secret does no harm: CreateOrUpdate
-// sends the resourceVersion that it has read, so the API server rejects the update if the Secret
-// has changed since.
+// The reconciler writes Data rather than StringData, because only an API server converts
+// StringData, so a test with the fake client would find no token. A stale read of the Secret is
+// harmless: CreateOrUpdate sends the resourceVersion that it read, and the API server rejects the
+// update if the Secret has changed since.
 type TokenReconciler struct {
 	client.Client
 
@@ -49,7 +49,7 @@ type TokenReconciler struct {
 	Clock clock.PassiveClock
 }
 
-// SetupWithManager adds the controller. TrackReads starts a reconcile when the Secret changes.
+// SetupWithManager adds the controller. TrackReads triggers a reconcile when the Secret changes.
 func (r *TokenReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(mgr).
 		For(&api.Token{}, builder.IgnoreOwnStatus).
@@ -58,7 +58,7 @@ func (r *TokenReconciler) SetupWithManager(mgr ctrl.Manager) error {
 }
 
 // Reconcile reads a Token, calls sync, and writes the result into the Token's status. It skips a
-// Token that is being deleted, so that it does not create the Secret again.
+// terminating Token to avoid recreating the Secret.
 func (r *TokenReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var token api.Token
 	if err := r.Get(ctx, req.NamespacedName, &token); err != nil || token.DeletionTimestamp != nil {
@@ -68,9 +68,8 @@ func (r *TokenReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 	return keep.Status(ctx, r.Client, &token, r.sync)
 }
 
-// sync creates the Secret or rotates its token if that is due, and sets a timer for the next
-// rotation. CreateOrUpdate reads the Secret, calls the function, and writes only if that has
-// changed something.
+// sync creates the Secret or rotates its token when due, and sets a timer for the next rotation.
+// CreateOrUpdate reads the Secret, calls the function, and writes only if it changed something.
 func (r *TokenReconciler) sync(ctx context.Context, token *api.Token) (ctrl.Result, error) {
 	now := r.Clock.Now()
 	lifetime := time.Duration(token.Spec.Hours) * time.Hour
@@ -87,7 +86,7 @@ func (r *TokenReconciler) sync(ctx context.Context, token *api.Token) (ctrl.Resu
 			rotate(secret, now)
 		}
 		if len(secret.Data["previous"]) == 0 {
-			// Otherwise a server that accepts both tokens would accept an empty one.
+			// Never leave this empty, or a server that accepts both tokens would accept "".
 			secret.Data["previous"] = secret.Data["token"]
 		}
 
@@ -110,7 +109,7 @@ func belongsTo(secret *corev1.Secret, token *api.Token) bool {
 	return isRestored || metav1.IsControlledBy(secret, token)
 }
 
-// rotate changes the token and its time together, so that one write stores both or neither.
+// rotate updates the token and its timestamp together, so that one write stores both or neither.
 func rotate(secret *corev1.Secret, now time.Time) {
 	if secret.Data == nil {
 		secret.Data = map[string][]byte{}
@@ -125,8 +124,8 @@ func rotate(secret *corev1.Secret, now time.Time) {
 	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, rotatedAnnotation, timestamp)
 }
 
-// lastRotation returns the time in the Secret's annotation. If that is missing or invalid, it
-// returns the zero time, so a rotation is due.
+// lastRotation returns the time in the Secret's annotation. If the annotation is missing or
+// invalid, it returns the zero time, which makes a rotation due.
 func lastRotation(secret *corev1.Secret) time.Time {
 	rotated, _ := time.Parse(time.RFC3339, secret.Annotations[rotatedAnnotation])
 	return rotated

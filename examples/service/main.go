@@ -48,7 +48,7 @@ func main() {
 	}
 }
 
-// connect returns a cluster that is not started yet. A manager is a cluster too.
+// connect returns a cluster that has not been started yet. A manager also implements Cluster.
 func connect(withController bool) (cluster.Cluster, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, nil).ClientConfig()
@@ -68,7 +68,7 @@ func run(ctx context.Context, c cluster.Cluster, address string) error {
 		return err
 	}
 
-	// The cluster outlives ctx, because the last requests still read from its cache.
+	// Let the cluster outlive ctx, because in-flight requests still read from its cache.
 	clusterCtx, stopCluster := context.WithCancel(context.WithoutCancel(ctx))
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.Start(clusterCtx) })

@@ -24,7 +24,7 @@ func serve(ctx context.Context, address string, reader client.Reader) error {
 	mux := http.NewServeMux() // http.DefaultServeMux would also serve /debug/
 	mux.Handle("GET /pods/{namespace}", podPhases{reader})
 
-	// Both registries have the Go and process metrics. ContinueOnError skips the duplicates.
+	// Both registries contain the Go and process metrics, so let ContinueOnError skip duplicates.
 	both := prometheus.Gatherers{prometheus.DefaultGatherer, metrics.Registry}
 	options := promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}
 	mux.Handle("GET /metrics", promhttp.HandlerFor(both, options))

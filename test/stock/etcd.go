@@ -27,18 +27,19 @@ const (
 	buildTimeout = 20 * time.Minute
 )
 
-// minStreamingEtcd is the first version of etcd that kube-apiserver can ask for the progress of a
-// watch. With an older one, it silently disables streaming lists and reads from its watch cache.
+// minStreamingEtcd is the first etcd version that kube-apiserver can ask for watch progress. With
+// an older one, kube-apiserver silently disables streaming lists and reads from its watch cache.
 var minStreamingEtcd = version.MajorMinor(3, 5).WithPatch(13)
 
-// testedEtcd is the oldest etcd of current clusters. With it, a list after a write waits for etcd's
-// progress notification. Neither etcd 3.4 nor the embedded server has that delay.
+// testedEtcd is the oldest etcd that current clusters run. On it, a list after a write waits for
+// etcd's progress notification, a delay that neither etcd 3.4 nor the embedded server has.
 var testedEtcd = version.MajorMinor(3, 6)
 
 var etcdVersionLine = regexp.MustCompile(`(?m)^etcd Version: (\S+)`)
 
-// etcdFor returns the path of the etcd to use with Kubernetes 1.minor. That is the one in folder,
-// unless it is too old. conda-forge has only etcd 3.4, so a newer one is built into workDir.
+// etcdFor returns the path of the etcd to use with Kubernetes 1.minor. It prefers the one in
+// folder, but builds a newer one into workDir if that is too old, as conda-forge's etcd 3.4 is for
+// streaming lists.
 func etcdFor(ctx context.Context, minor int, folder, workDir string) (string, error) {
 	installed := filepath.Join(folder, "etcd")
 	if minor < streamingListsMinor {
@@ -86,7 +87,7 @@ func requireTestedEtcd(ctx context.Context, releases []release) error {
 		testedEtcd)
 }
 
-// etcdVersion asks a program for its version.
+// etcdVersion returns the version of an etcd binary.
 func etcdVersion(ctx context.Context, program string) (*version.Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

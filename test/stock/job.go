@@ -21,7 +21,7 @@ import (
 const (
 	// jobsAtOnce exceeds the CPU count of a small machine, because the tests mostly wait.
 	jobsAtOnce = 4
-	// progressInterval is the time without output after which the progress is printed.
+	// progressInterval is how long the command stays silent before it prints its progress.
 	progressInterval = 30 * time.Second
 )
 
@@ -81,8 +81,8 @@ func (j job) skipPattern() string {
 // reasons, and comparisons with controller-runtime.
 var noteworthy = regexp.MustCompile(`(?m)^(.*_test\.go:\d+: .*\n)? *--- SKIP.*|^.* with controller-runtime$`)
 
-// print prints the whole output of a failed job or a summary of a passed one, and the omitted
-// tests.
+// print prints the full output of a failed job or a summary of a passed one, followed by the
+// omitted tests.
 func (r result) print() {
 	if r.err != nil {
 		fmt.Printf("%sFAIL  1.%d  %s  %s: %v\n", r.output, r.minor, r.name(), r.took, r.err)
@@ -98,8 +98,8 @@ func (r result) print() {
 	}
 }
 
-// countPassed returns the number of passed tests. It is zero if they are only the parents of
-// subtests that were skipped or do not exist.
+// countPassed returns the number of passed tests, or zero if the only ones that passed are parents
+// of skipped or nonexistent subtests.
 func (r result) countPassed() int {
 	passed, skipped := r.testsWith("PASS"), r.testsWith("SKIP")
 	if failure.OnlySkipped(passed, skipped) || strings.Contains(r.output, "testing: warning: no tests to run") {

@@ -10,8 +10,9 @@
 // 3.6 or later. From Kubernetes 1.34 on, an etcd that is too old for streaming lists is replaced by
 // one built from source.
 //
-// Packages that depend little on the server's version run only on the oldest one, unless they are
-// named as arguments. ./test/... names all. plan.go lists them, and the tests that are omitted.
+// Packages that barely depend on the server's version run only on the oldest one, unless they are
+// named as arguments (./test/... names all of them). plan.go lists these packages and the omitted
+// tests.
 //
 //	go run ./stock [-oldest] [-run pattern] [./test/integration/cache ...]
 package main

@@ -16,8 +16,8 @@ type suite struct {
 	dir     string // relative to the folder test
 	omitted []omission
 	// oldestOnly limits the suite to the oldest release. Set it if other suites send the same requests
-	// to every release, or if the protocol is the same in all. The embedded server has the newest
-	// version, so the suite still runs at both ends of the supported range.
+	// to every release, or if the protocol is the same in all of them. The suite still covers both
+	// ends of the supported range, because the embedded server is the newest version.
 	oldestOnly bool
 }
 
@@ -50,8 +50,8 @@ const (
 	behaviour = "TestBehaviour/ours/cases/"
 )
 
-// suites are the packages that need settings, the slowest first. All others in test/integration run
-// in full on every release.
+// suites lists the packages that need special settings, slowest first. All other packages in
+// test/integration run in full on every release.
 var suites = []suite{
 	{dir: "bench/stock", omitted: []omission{
 		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamingListsMinor},
@@ -129,7 +129,7 @@ var suites = []suite{
 	}},
 }
 
-// omittedSuites are the packages that do not run although they start a server or are in
+// omittedSuites lists the packages that are skipped even though they start a server or are in
 // test/integration.
 var omittedSuites = []omission{
 	{name: "integration/cluster", reason: needsCluster},
@@ -167,8 +167,8 @@ func allSuites(testDir fs.FS) ([]suite, error) {
 	return all, err
 }
 
-// selectSuites returns the suites in folders such as ./test/integration/cache, or all of them if
-// there is none. A suite that is named runs on every release, and ./test/... names all.
+// selectSuites returns the suites in folders such as ./test/integration/cache, or all suites if
+// folders is empty. An explicitly named suite runs on every release, and ./test/... names them all.
 func selectSuites(testDir fs.FS, folders []string) ([]suite, error) {
 	all, err := allSuites(testDir)
 	if err != nil || len(folders) == 0 {
@@ -200,7 +200,7 @@ func selectSuites(testDir fs.FS, folders []string) ([]suite, error) {
 	return selected, nil
 }
 
-// runsOn returns those of the releases on which the suite runs.
+// runsOn returns the releases that the suite runs on.
 func (s suite) runsOn(releases []release) []release {
 	if !s.oldestOnly {
 		return releases

@@ -50,8 +50,9 @@ func (r release) environment() []string {
 	return []string{
 		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + r.etcd,
 		"KUBEBUILDER_ASSETS=" + r.folder, "TEST_ASSET_KUBE_APISERVER=" + r.launcher,
-		// kube-apiserver cannot ask an old etcd for its progress, and fails a watch without a
-		// version unless it learns it in 3 s. A current etcd ignores this variable.
+		// kube-apiserver can't ask an old etcd for its progress, and fails a watch without a
+		// resourceVersion unless a progress notification arrives within 3 s. Current etcd versions ignore
+		// this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
 		"WHERRY_STOCK_SCENARIOS=true",
 		envFolders + "=" + r.folder, // for the tests of storageCommand

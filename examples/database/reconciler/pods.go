@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// podLabels returns the labels of the pods of one part of a Database. Add further labels here.
+// podLabels returns the pod labels for one part of a Database. Add any extra labels here.
 func podLabels(db *Database, part string) map[string]string {
 	return selectorLabels(db, part)
 }
@@ -18,7 +18,7 @@ func podLabels(db *Database, part string) map[string]string {
 // change them: a workload's selector is immutable, and the Service would lose the running pods.
 //
 // Before your first release, add "app.kubernetes.io/name" with the name of your application.
-// Without it, these labels also select another application's pods of the same instance and part.
+// Without it, the selector also matches another application's pods with the same instance and part.
 func selectorLabels(db *Database, part string) map[string]string {
 	return map[string]string{
 		"app.kubernetes.io/instance":  db.Name,
@@ -26,13 +26,13 @@ func selectorLabels(db *Database, part string) map[string]string {
 	}
 }
 
-// podTemplate returns a template for pods with one container. It sets the name, the resources and
-// the security context, so that a namespace with a quota and Pod Security "restricted" accepts the
-// pods.
+// podTemplate returns a template for single-container pods. It sets the container's name, resources
+// and security context, so that the pods are admitted in a namespace with a quota and the
+// "restricted" Pod Security level.
 func podTemplate(db *Database, part string, container corev1.Container) corev1.PodTemplateSpec {
 	container.Name = part
 
-	// A quota can require all four values. An autoscaler measures the load against the CPU request.
+	// A quota can require all four values, and an autoscaler measures load against the CPU request.
 	container.Resources = corev1.ResourceRequirements{
 		Requests: corev1.ResourceList{
 			"cpu":    resource.MustParse("10m"),
@@ -44,7 +44,7 @@ func podTemplate(db *Database, part string, container corev1.Container) corev1.P
 		},
 	}
 
-	// Pod Security "restricted" requires these two settings, and the two of the pod below.
+	// The "restricted" level requires these two settings and the two pod-level ones below.
 	container.SecurityContext = &corev1.SecurityContext{
 		AllowPrivilegeEscalation: new(false),
 		Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},

@@ -1,5 +1,5 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package finalizers is the example of docs/finalizers.md.
+// Package finalizers contains the example for docs/finalizers.md.
 package finalizers

@@ -56,7 +56,7 @@ func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Re
 		return ctrl.Result{}, err
 	}
 
-	// The Site has the finalizer now, so its key cannot be left behind.
+	// The finalizer is now in place, so the Site's key cannot be left behind.
 	_, err = controllerutil.CreateOrPatch(ctx, r.Client, routes, func() error {
 		if routes.Data == nil {
 			routes.Data = map[string]string{}

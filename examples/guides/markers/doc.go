@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package markers has the markers of docs/api-types.md. go generate writes their CRD.
+// Package markers demonstrates the markers in docs/api-types.md. go generate writes their CRD.
 //
 // +groupName=web.example.com
 // +versionName=v1

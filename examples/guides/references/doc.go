@@ -1,5 +1,5 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package references is the example of docs/references.md.
+// Package references contains the example for docs/references.md.
 package references

@@ -1,5 +1,5 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package status is the example of docs/status.md.
+// Package status contains the example for docs/status.md.
 package status

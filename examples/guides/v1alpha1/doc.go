@@ -1,5 +1,5 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package v1alpha1 has the kind Site of the guides. Its CRD is in sites.yaml.
+// Package v1alpha1 defines the Site kind that the guides use. Its CRD is in sites.yaml.
 package v1alpha1

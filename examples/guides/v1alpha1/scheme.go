@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// In a project, the wherry command and make generate write what this file has.
+// In a real project, the wherry command and make generate write this code for you.
 
 // SiteList is a list of Sites.
 type SiteList struct {

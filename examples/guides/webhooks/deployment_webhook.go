@@ -21,7 +21,7 @@ func SetupDeploymentWebhookWithManager(mgr ctrl.Manager) error {
 
 // +kubebuilder:webhook:path=/validate-apps-v1-deployment,mutating=false,failurePolicy=fail,sideEffects=None,groups=apps,resources=deployments,verbs=create;update,versions=v1,name=vdeployment-v1.kb.io,admissionReviewVersions=v1,patch=`{"namespaceSelector":{"matchExpressions":[{"key":"kubernetes.io/metadata.name","operator":"NotIn","values":["kube-system","mesh-system"]},{"key":"control-plane","operator":"NotIn","values":["true"]},{"key":"kubernetes.azure.com/managedby","operator":"NotIn","values":["aks"]}]}}`
 
-// DeploymentValidator requires the label team, and forbids the node's network.
+// DeploymentValidator requires a team label and forbids host networking.
 type DeploymentValidator struct{}
 
 func (*DeploymentValidator) check(obj *appsv1.Deployment) field.ErrorList {
@@ -43,8 +43,8 @@ func (v *DeploymentValidator) ValidateCreate(_ context.Context, obj *appsv1.Depl
 	return nil, v.check(obj).ToAggregate()
 }
 
-// ValidateUpdate lets an object keep the violations that it has, and rejects new ones. So an object
-// that is older than a rule can still be changed and deleted.
+// ValidateUpdate rejects new violations but tolerates existing ones, so that an object that
+// predates a rule can still be changed and deleted.
 func (v *DeploymentValidator) ValidateUpdate(
 	_ context.Context, old, obj *appsv1.Deployment,
 ) (admission.Warnings, error) {
@@ -57,7 +57,7 @@ func (v *DeploymentValidator) ValidateUpdate(
 	return nil, added.ToAggregate()
 }
 
-// ValidateDelete is not called: the marker names create and update only.
+// ValidateDelete is never called, because the marker lists only create and update.
 func (*DeploymentValidator) ValidateDelete(context.Context, *appsv1.Deployment) (admission.Warnings, error) {
 	return nil, nil
 }

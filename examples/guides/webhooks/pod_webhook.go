@@ -23,7 +23,7 @@ func SetupPodWebhookWithManager(mgr ctrl.Manager) error {
 // PodDefaulter adds a sidecar to each new pod that has the label mesh/inject=true.
 type PodDefaulter struct{}
 
-// Default adds the sidecar, unless the pod has it already.
+// Default adds the sidecar unless the pod already has it.
 func (*PodDefaulter) Default(_ context.Context, pod *corev1.Pod) error {
 	size := corev1.ResourceList{
 		"cpu":    resource.MustParse("50m"),
@@ -33,7 +33,7 @@ func (*PodDefaulter) Default(_ context.Context, pod *corev1.Pod) error {
 		Name:    "mesh-proxy",
 		Image:   "busybox:1.37",
 		Command: []string{"sh", "-c", "trap exit TERM; httpd -f -p 127.0.0.1:15000 & wait $!"},
-		// This keeps an init container running beside the others.
+		// This policy keeps an init container running alongside the other containers.
 		RestartPolicy: new(corev1.ContainerRestartPolicyAlways),
 		Resources:     corev1.ResourceRequirements{Requests: size, Limits: size},
 		SecurityContext: &corev1.SecurityContext{

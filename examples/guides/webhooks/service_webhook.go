@@ -22,7 +22,7 @@ func SetupServiceWebhookWithManager(mgr ctrl.Manager) error {
 
 // +kubebuilder:rbac:groups="",resources=namespaces,verbs=get
 
-// ServiceDefaulter gives a new load balancer the class that its namespace asks for.
+// ServiceDefaulter defaults the class of a new load balancer from an annotation on its namespace.
 type ServiceDefaulter struct{ Reader client.Reader }
 
 // Default sets the class, unless the Service has one.

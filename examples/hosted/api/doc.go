@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package api has the kind Database. Its CustomResourceDefinition is crd.yaml.
+// Package api defines the Database kind. Its CustomResourceDefinition is in crd.yaml.
 //
 // +groupName=hosted.example.com
 // +versionName=v1

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package provider has the client of a made-up provider of databases, and a fake of that provider.
+// Package provider implements a client for a fictional database provider, and a fake of its API.
 //
-// The provider is hard on an operator in two ways: it chooses the IDs itself, and it creates a
-// second database of the same name if it gets the request twice.
+// The provider makes an operator's job harder in two ways: it assigns the IDs itself, and its
+// create call is not idempotent, so a repeated request creates a second database of the same name.
 package provider

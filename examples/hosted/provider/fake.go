@@ -20,18 +20,18 @@ const (
 	MaxGigabytes = 1000
 )
 
-// Fake is the provider, in memory. The zero value is ready to use, also concurrently.
+// Fake is an in-memory provider. The zero value is ready to use and safe for concurrent use.
 //
-// Like a real provider, it does not finish at once. After a creation, the first lookup shows the
-// state "creating", and the second "available". After a deletion, the first lookup shows
-// "deleting", and the second finds nothing.
+// Like a real provider, it works asynchronously. After a create, the first lookup shows the state
+// "creating" and the second "available". After a delete, the first lookup shows "deleting" and the
+// second finds nothing.
 type Fake struct {
 	mu        sync.Mutex
 	databases []Database
 	created   int // counts all creations, and gives each database its ID
 }
 
-// Reset forgets all databases, and sets the count of creations to 0.
+// Reset removes all databases and resets the count that Created returns.
 func (f *Fake) Reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -52,7 +52,7 @@ func (f *Fake) Created() int {
 	return f.created
 }
 
-// Resize changes all databases, as a person in the provider's console might.
+// Resize resizes all databases, simulating a manual change in the provider's console.
 func (f *Fake) Resize(gigabytes int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -107,8 +107,8 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// findAndAdvance returns the databases of a name, without their passwords. It then completes their
-// pending creations and deletions, which the next lookup shows. The caller must hold f.mu.
+// findAndAdvance returns the databases with the given name, without their passwords. It then
+// completes their pending creations and deletions for the next lookup. The caller must hold f.mu.
 func (f *Fake) findAndAdvance(name string) (found []Database) {
 	for i, db := range f.databases {
 		if db.Name != name {

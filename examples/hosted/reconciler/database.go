@@ -14,8 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// drifts counts the changes at the provider that update has undone. The manager's metrics endpoint
-// serves it.
+// drifts counts the changes at the provider that update has reverted. It is served on the manager's
+// metrics endpoint.
 var drifts = prometheus.NewCounter(prometheus.CounterOpts{
 	Name: "hosted_drifts_total",
 	Help: "Changes at the provider that were undone.",
@@ -23,11 +23,11 @@ var drifts = prometheus.NewCounter(prometheus.CounterOpts{
 
 func init() { metrics.Registry.MustRegister(drifts) }
 
-// name returns the name of the database at the provider. It follows from the object alone, so the
-// operator finds the database again after a crash or a restore.
+// name returns the name of the database at the provider. The name is deterministic, so the operator
+// can find the database again after a crash or a restore.
 //
-// A restore into another namespace, or under another cluster name, gives another name. The operator
-// then creates a new, empty database, and the old one stays at the provider.
+// Restoring into another namespace or under another cluster name changes the name. The operator
+// then creates a new, empty database and leaves the old one at the provider.
 func (r *Reconciler) name(db *api.Database) string {
 	return r.Cluster + "." + db.Namespace + "." + db.Name
 }
@@ -43,10 +43,10 @@ func (r *Reconciler) desired(db *api.Database, password *corev1.Secret) provider
 
 // update makes the database match the spec and the password.
 //
-// If the database differs from the spec, either the spec has changed, or somebody has changed the
-// database at the provider. The second case is called drift. To tell the two cases apart,
-// Status.Gigabytes keeps what the provider last accepted. ObservedGeneration is no substitute,
-// because keep.Status sets it even if the provider has rejected the change.
+// If the database differs from the spec, either the spec has changed or someone has changed the
+// database at the provider, which is called drift. To tell the two apart, Status.Gigabytes records
+// the size that the provider last accepted. ObservedGeneration won't do, because keep.Status sets
+// it even if the provider has rejected the change.
 func (r *Reconciler) update(
 	ctx context.Context,
 	account provider.Account,

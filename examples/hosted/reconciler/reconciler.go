@@ -20,21 +20,21 @@ import (
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 )
 
-// Reconciler keeps a database at the provider for each Database.
+// Reconciler manages a database at the provider for each Database.
 type Reconciler struct {
 	client.Client
 
 	// Provider is the client for the provider's API.
 	Provider *provider.Client
 
-	// Cluster is a part of each database's name, so that several clusters can share one account. It
-	// must not contain a dot, which separates the parts.
+	// Cluster is included in each database's name, so that several clusters can share one account. It
+	// must not contain a dot, because dots separate the parts of the name.
 	Cluster string
 
-	// Poll is how often the provider is asked about each database.
+	// Poll is how often each database is polled at the provider.
 	Poll time.Duration
 
-	// CreateWait is the longest time from sending a creation until a lookup shows the database.
+	// CreateWait is the longest that a new database can take to appear in lookups after a create.
 	CreateWait time.Duration
 
 	events recorder.EventRecorder
@@ -42,15 +42,15 @@ type Reconciler struct {
 
 // SetupWithManager adds the controller to a manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
-	// sync puts a finalizer on the Secret with the credentials. ReleaseAbandoned removes it from a
-	// deleted Secret that no Database uses, which would otherwise stay forever.
+	// sync puts a finalizer on the credentials Secret. ReleaseAbandoned removes it from a deleted
+	// Secret that no Database uses, which would otherwise be stuck terminating forever.
 	if err := keep.ReleaseAbandoned(mgr, &api.Database{}, &corev1.Secret{}); err != nil {
 		return err
 	}
 	r.events = mgr.GetEventRecorder("hosted")
 
-	// By default, the first retry comes after 5 ms, which is too fast for a provider. Wait a second
-	// instead, or as long as the provider asks.
+	// The default backoff starts at 5 ms, which is too aggressive for a provider. Start at one second
+	// instead, or wait as long as the provider asks.
 	retryAfter := controller.RetryPolicy{
 		Name:    "rate limit",
 		Matches: func(err error) bool { return provider.RetryAfter(err) > 0 },
@@ -77,7 +77,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	// A deletion is never paused, because the finalizer would then stay.
+	// Never pause a deletion, or the finalizer would not be removed.
 	if obj.Annotations["example.com/paused"] == "true" && obj.DeletionTimestamp == nil {
 		r.events.Eventf(&obj, nil, corev1.EventTypeNormal, "Paused", "Reconcile",
 			"reconciliation is paused by the annotation example.com/paused")
@@ -99,8 +99,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return keep.Status(ctx, r.Client, &obj, syncAndPoll)
 }
 
-// sync creates, updates or deletes the database at the provider. It stores the password before the
-// provider gets it, so that a crash cannot leave a database with an unknown password.
+// sync creates, updates or deletes the database at the provider. It stores the password before
+// sending it to the provider, so that a crash cannot leave a database with an unknown password.
 func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 	// FinalizerUsing fills in credentials before anything calls account.
 	credentials := &corev1.Secret{

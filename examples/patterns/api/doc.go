@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package api has the kinds of the patterns. Their CustomResourceDefinitions are in crds.yaml.
+// Package api defines the kinds that the patterns use. Their CRDs are in crds.yaml.
 //
 // +groupName=patterns.example.com
 // +versionName=v1

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// In a project, wherry add writes what is in this file.
+// In a real project, wherry add generates this code.
 
 // GroupVersion is the API group and version of all kinds in this package.
 var GroupVersion = schema.GroupVersion{Group: "patterns.example.com", Version: "v1"}

@@ -32,7 +32,7 @@ func Server(db *Database, password *corev1.Secret) *appsv1.StatefulSet {
 		VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: "/data"}},
 	}
 	claim := corev1.PersistentVolumeClaim{
-		// Many operators have such a label, although a claim template cannot change.
+		// Many operators set a label like this, even though claim templates are immutable.
 		ObjectMeta: metav1.ObjectMeta{Name: "data", Labels: map[string]string{"version": db.Spec.Version}},
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
