@@ -58,8 +58,8 @@ an existing binary instead, or WHERRY_PREBUILT to download from a different loca
 				return err
 			}
 
-			// The server replaces this process, so it is the server that prints the export line for
-			// KUBECONFIG and how to restart the cluster. Tell it the command line for that.
+			// The server replaces this process, so it has to print the KUBECONFIG export line and the
+			// restart instructions itself. Pass it the command line to show in them.
 			if err := os.Setenv("WHERRY_APISERVER_STARTED_BY", clusterLine(os.Args[0], flags)); err != nil {
 				return err
 			}
@@ -82,8 +82,8 @@ an existing binary instead, or WHERRY_PREBUILT to download from a different loca
 	return cmd
 }
 
-// clusterFlagError is like usageError, but also explains a flag that follows a command without --,
-// as in "wherry cluster kubectl get pods --namespace x".
+// clusterFlagError is like usageError, but adds a hint when the user has probably forgotten the --
+// before a command, as in "wherry cluster kubectl get pods --namespace x".
 func clusterFlagError(cmd *cobra.Command, flagErr error) error {
 	err := usageError(cmd, flagErr)
 	if argsBeforeFlag := cmd.Flags().Args(); len(argsBeforeFlag) > 0 {
@@ -103,9 +103,9 @@ func clusterLine(program string, flags []string) string {
 
 // findServer returns the path of the API server binary that envtest uses.
 //
-// The code that downloads or builds that binary is in the test module, which this module cannot
-// import. So findServer builds and runs a small program from there, the finder, which prints the
-// path.
+// The code that downloads or builds the binary lives in the test module, which this module cannot
+// import. Instead, findServer builds and runs the finder, a small program in that module that
+// prints the path.
 func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	if path := os.Getenv("WHERRY_APISERVER"); path != "" {
 		if _, err := os.Stat(path); err != nil {
@@ -129,7 +129,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 		finder = filepath.Join(o.Checkout, "bin", filepath.Base(finder))
 	}
 
-	// The finder is built once per version, but every time for a checkout, which can change.
+	// Build the finder once per version. A checkout can change, so there it is always rebuilt.
 	if _, err := os.Stat(finder); err != nil || o.Checkout != "" {
 		_, _ = fmt.Fprintln(progress, "looking for Wherry's API server binary", o)
 		if err := buildFinder(ctx, o, finder); err != nil {
@@ -148,8 +148,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	return strings.TrimSpace(string(path)), nil
 }
 
-// buildFinder compiles test/envtest/build into target. It does so in a temporary module that is
-// pinned to o.
+// buildFinder compiles test/envtest/build into target, using a temporary module pinned to o.
 func buildFinder(ctx context.Context, o origin.Origin, target string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// These texts name the command that does the job of one of kubebuilder's.
+// These messages point kubebuilder users to the equivalent wherry command.
 const (
 	insteadOfInit = `Instead of kubebuilder's init, use wherry new. It creates the first kind too, and
 its --group includes the domain:
@@ -31,8 +31,8 @@ For a conversion webhook, use wherry add version.`
 For a namespace-scoped install, use wherry add namespaces. For a Helm chart, use make chart.`
 )
 
-// kubebuilderCommands returns hidden commands with the names of kubebuilder's, which fail with
-// advice. They are not aliases, because flags such as --group mean something else in Wherry.
+// kubebuilderCommands returns hidden commands that are named after kubebuilder's and fail with
+// advice. They cannot be aliases, because flags such as --group mean something else in Wherry.
 func kubebuilderCommands() []*cobra.Command {
 	return []*cobra.Command{
 		adviceCommand("init", func([]string) string { return insteadOfInit }),

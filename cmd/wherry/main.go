@@ -42,8 +42,8 @@ func rootCommand(out io.Writer) *cobra.Command {
 	root.AddCommand(migrateCommand(), upgradeCommand(), pinCommand(), clusterCommand(), versionCommand())
 	root.AddCommand(kubebuilderCommands()...)
 
-	// cobra normally adds its completion and help commands on execution. They are added early here,
-	// so that checkUsage covers them too.
+	// cobra normally adds its completion and help commands at execution time. Add them now, so that
+	// checkUsage covers them too.
 	root.InitDefaultCompletionCmd()
 	checkHelpTopics(root)
 	root.SetFlagErrorFunc(usageError)
@@ -54,8 +54,8 @@ func rootCommand(out io.Writer) *cobra.Command {
 
 // checkUsage makes cmd and its subcommands report wrong arguments with a one-line error.
 func checkUsage(cmd *cobra.Command) {
-	// For a command that only groups others, such as add, cobra would answer an unknown subcommand
-	// by printing the help and exiting with success. Making it runnable enables the check of Args.
+	// Given an unknown subcommand, a pure group such as add would print its help and exit
+	// successfully. Make it runnable, so that cobra validates its arguments.
 	if !cmd.Runnable() {
 		cmd.Args, cmd.SuggestionsMinimumDistance = noSubcommand, 2
 		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
@@ -100,7 +100,7 @@ func namedArgs(names ...string) cobra.PositionalArgs {
 			return fmt.Errorf("%s is missing", names[len(args)])
 		}
 
-		// A surplus true or false probably comes from "--flag false", which boolean flags do not
+		// An extra true or false probably comes from "--flag false", a syntax that boolean flags do not
 		// accept.
 		for _, arg := range args {
 			if len(args) > len(names) && (arg == "true" || arg == "false") {
@@ -114,7 +114,7 @@ func namedArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// usageError adds a pointer to cmd's help to err, unless err is nil.
+// usageError wraps err with a pointer to cmd's help. It returns nil if err is nil.
 func usageError(cmd *cobra.Command, err error) error {
 	if err == nil {
 		return nil
@@ -132,8 +132,8 @@ func versionCommand() *cobra.Command {
 	}
 }
 
-// addVersionFlag adds the flag --version to root, but not to its subcommands. cobra's built-in flag
-// is not used, because it needs the version computed before every command, and cannot report an
+// addVersionFlag adds a --version flag to root, but not to its subcommands. cobra's built-in flag
+// won't do, because it requires computing the version before every command and cannot report an
 // error.
 func addVersionFlag(root *cobra.Command) {
 	showVersion := root.Flags().Bool("version", false, "print the version of Wherry that this command sets up in projects")

@@ -45,8 +45,8 @@ func apply(cmd *cobra.Command, verb change.Verb) error {
 	return err
 }
 
-// warnOfProject prints any warnings about the PROJECT file. Commands call it before they start
-// their work, because the warnings may explain a later error.
+// warnOfProject prints any warnings about the PROJECT file. Commands call it first, because a
+// warning may explain a later error.
 func warnOfProject(cmd *cobra.Command) {
 	p, err := project.Open(".")
 	if err != nil { // the command itself reports this error
@@ -176,7 +176,7 @@ func addVersionCommand() *cobra.Command {
 	return cmd
 }
 
-// addGroupFlag adds the flag --group to a command that takes one of the project's kinds.
+// addGroupFlag adds the --group flag to a command that takes one of the project's kinds.
 func addGroupFlag(cmd *cobra.Command, group *string) {
 	cmd.Flags().StringVar(group, "group", "",
 		"API group, including the domain; required if the kind exists in more than one of the project's groups")

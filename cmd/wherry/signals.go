@@ -23,8 +23,8 @@ func untilSignal() context.Context {
 		nonFatalSignals = append(nonFatalSignals, syscall.SIGHUP)
 	}
 
-	// Catch these signals in a channel that nobody reads. signal.Ignore is not an option, because
-	// make and the API server would inherit it.
+	// Discard these signals through a channel that nobody reads. Don't use signal.Ignore, because make
+	// and the API server would inherit the setting.
 	signal.Notify(make(chan os.Signal, 1), nonFatalSignals...)
 
 	ctx, stop := signal.NotifyContext(context.Background(), cancelSignals...)

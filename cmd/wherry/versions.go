@@ -127,7 +127,7 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 		return errors.New("--timeout must be greater than zero, such as 1h")
 	}
 
-	// The name of a CRD has no capitals, so Backup.storage.acme.io is a kind with its group.
+	// CRD names are lowercase, so a name like Backup.storage.acme.io must be a group-qualified kind.
 	if group == "" && name != strings.ToLower(name) {
 		name, group, _ = strings.Cut(name, ".")
 	}

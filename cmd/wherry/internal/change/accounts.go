@@ -43,11 +43,11 @@ func BrokenBindings(rendered, projectName string) (broken []string) {
 	var knownAccounts []string
 	for document := range strings.SplitSeq(rendered, "\n---\n") {
 		var o manifest
-		// An object that does not fit the type manifest names no account, so ignore the error.
+		// Ignore the error: an object that cannot be decoded as a manifest names no account.
 		_ = yaml.Unmarshal([]byte(document), &o)
 		objects = append(objects, o)
 
-		// An account that pods use counts as existing, because an administrator may create it.
+		// Assume that an account used by pods exists, because an administrator may create it.
 		knownAccounts = append(knownAccounts, o.Spec.Template.Spec.Account)
 		if o.Kind == "ServiceAccount" {
 			knownAccounts = append(knownAccounts, o.Metadata.Name)

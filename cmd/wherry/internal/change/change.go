@@ -4,7 +4,8 @@
 // Package change runs a command that edits a project (a Verb), and makes sure that the project is
 // never left worse than it was.
 //
-// The verb edits a draft in memory, so bad input writes nothing. Run then takes these steps:
+// The verb edits an in-memory draft, so invalid input never reaches the disk. Run then takes these
+// steps:
 //
 //  1. Compile the unchanged project and render its manifests, to learn what is already broken.
 //  2. Write the draft to disk, and run make generate.
@@ -29,8 +30,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// ToolTimeout limits each run of an external tool. It allows for downloading and compiling the tool
-// itself, or everything that an operator imports.
+// ToolTimeout limits each run of an external tool. It is long enough to download and compile the
+// tool itself, or all of an operator's dependencies.
 const ToolTimeout = 15 * time.Minute
 
 // A Verb is one command that changes a project.
@@ -43,7 +44,7 @@ type Verb interface {
 type Result struct {
 	// Advice holds sentences and listings. Empty strings are not printed.
 	Advice []string
-	// Next is the step that the user should take. Empty means make test.
+	// Next is the suggested next step. It defaults to make test.
 	Next string
 	// LeftToUser is set by a verb that expects the user to fix compile errors. The errors are then
 	// listed under this title, and do not make the change fail.
@@ -62,8 +63,8 @@ func (r Report) String() string {
 	return strings.Join(append(parts, "Try next: "+cmp.Or(r.Next, "make test")), "\n") + "\n"
 }
 
-// Run applies verb to the project that contains dir, and announces slow steps on progress. After an
-// error, the files are as they were.
+// Run applies verb to the project that contains dir, reporting slow steps to progress. If it fails,
+// the files are left as they were.
 func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report, error) {
 	p, err := project.Open(dir)
 	if err != nil {
@@ -108,7 +109,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 	return Report{result, p.Files.Written(), removed}, err
 }
 
-// canUse reports whether package pkg of Wherry, as the project in dir sees it, declares name. The
+// canUse reports whether the Wherry package pkg declares name, as seen from the project in dir. The
 // project may use an older Wherry than this command, or its vendor directory may lack the package.
 func canUse(ctx context.Context, dir, pkg, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
@@ -124,7 +125,7 @@ func canUse(ctx context.Context, dir, pkg, name string) bool {
 	return slices.ContainsFunc(files, func(file *gosource.File) bool { return slices.Contains(file.Declarations(), name) })
 }
 
-// warning matches a warning of the Makefile, with the indented lines below it.
+// warning matches a warning printed by the Makefile, including its indented continuation lines.
 var warning = regexp.MustCompile(`(?m)^warning: .*(\n  .*)*`)
 
 // Generate runs make generate in dir, and returns the warnings that the Makefile prints.

@@ -18,8 +18,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// A compileCheck remembers a project's compile errors before a change, to tell them from the errors
-// that the change introduces.
+// A compileCheck records a project's compile errors before a change, so that they can be
+// distinguished from errors that the change introduces.
 type compileCheck struct {
 	dir      string
 	vendored bool
@@ -34,7 +34,7 @@ type compilation struct {
 	incomplete error
 }
 
-// A compileError is a message with its place, which is file:line:column or empty.
+// A compileError is an error message and its position, which is file:line:column or empty.
 type compileError struct{ place, message string }
 
 func (e compileError) String() string { return strings.TrimPrefix(e.place+": "+e.message, ": ") }
@@ -52,11 +52,11 @@ func compileBefore(ctx context.Context, p *project.Project) compileCheck {
 	return compileCheck{p.Files.Dir, p.Files.Has("vendor/modules.txt"), compile(ctx, p.Files.Dir)}
 }
 
-// check compiles the project again, and fails if there are new compile errors. Errors that were
-// there before are returned as advice.
+// check recompiles the project and fails if there are new compile errors. Existing errors are
+// returned as advice.
 //
-// If leftToUser is not empty, new errors are no failure either, and the advice lists all errors
-// under that title.
+// If leftToUser is not empty, new errors are tolerated too, and the advice lists all errors under
+// that title.
 func (c compileCheck) check(ctx context.Context, leftToUser string) (advice string, err error) {
 	if c.before.incomplete != nil {
 		return fmt.Sprintf("The new code was not compiled, because the project did not compile before: %v", c.before.incomplete), nil
@@ -126,15 +126,16 @@ func compile(ctx context.Context, dir string) compilation {
 func errorsOf(pkg *packages.Package) []packages.Error {
 	errs := slices.DeleteFunc(slices.Clone(pkg.Errors), isAboutOlderGo)
 
-	// go list repeats the type errors in the compiler's words. Report them only once.
+	// go list reports the type errors again in the compiler's wording, so drop its duplicates.
 	if slices.ContainsFunc(errs, func(e packages.Error) bool { return e.Kind == packages.TypeError }) {
 		errs = slices.DeleteFunc(errs, isFromGoCommand)
 	}
 	return errs
 }
 
-// onlyOlderGoFails reports whether the project uses a newer Go than this command was built with,
-// and that newer Go has compiled it. Any errors are then about new features of the language.
+// onlyOlderGoFails reports whether the project compiles with its own Go version, which is newer
+// than the one this command was built with. In that case, any errors come from new language
+// features.
 func onlyOlderGoFails(pkgs []*packages.Package) bool {
 	var errs []packages.Error
 	for pkg := range packages.Postorder(pkgs) {

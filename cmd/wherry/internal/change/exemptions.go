@@ -49,7 +49,7 @@ func (w webhook) exempts(namespace string) bool {
 func staleExemptions(folder, rendered, originalNamespace string) (stale []string) {
 	for document := range strings.SplitSeq(rendered, "\n---\n") {
 		var configuration struct{ Webhooks []webhook }
-		// An object that does not fit this type has no webhooks, so ignore the error.
+		// Ignore the error: an object that cannot be decoded into this type has no webhooks.
 		_ = yaml.Unmarshal([]byte(document), &configuration)
 
 		for _, w := range configuration.Webhooks {
@@ -70,6 +70,6 @@ func ShippedNamespace(p *project.Project) (string, error) {
 		return "", err
 	}
 
-	// Unless the kustomization overrides it, the manifests keep their placeholder, system.
+	// The manifests use the placeholder namespace "system" unless the kustomization overrides it.
 	return cmp.Or(kustomization.Field("namespace"), "system"), nil
 }

@@ -31,8 +31,8 @@ type renderCheck struct {
 	// working holds the directories that must render after the change.
 	working []string
 
-	// broken holds the directories that failed to render, but only config/default and those that
-	// the change edits. Any other may fail merely because it is a component or needs flags.
+	// broken holds the directories that failed to render, limited to config/default and those that the
+	// change edits. Others may fail merely because they are components or require flags.
 	broken []string
 }
 
@@ -55,8 +55,8 @@ func Kustomizations(p *project.Project) []string {
 	return folders
 }
 
-// isEmpty reports whether the kustomization file consists only of empty lists, which kustomize
-// rejects. That is the case for config/samples in a project without a kind.
+// isEmpty reports whether the kustomization file contains only empty lists, as config/samples does
+// in a project without a kind. kustomize rejects such a file.
 func isEmpty(p *project.Project, name string) bool {
 	text, _ := p.Files.Read(name) // an unreadable file does not count as empty
 	var lists map[string][]yaml.Node
@@ -95,8 +95,8 @@ func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 	return c
 }
 
-// check renders the kustomizations again, and fails if one that worked no longer does. The advice
-// lists BrokenBindings, staleExemptions, and the directories that were broken and still are.
+// check renders the kustomizations again and fails if the change has broken one. The advice lists
+// BrokenBindings, staleExemptions, and the directories that remain broken.
 func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 	var bindings, exemptions []string
 	for _, folder := range c.working {

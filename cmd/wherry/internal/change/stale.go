@@ -9,12 +9,12 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// blameStaleEntries replaces an error from kustomize with the stale entries of PROJECT that have
-// caused it. It returns any other error unchanged.
+// blameStaleEntries replaces a kustomize error caused by stale entries in PROJECT with an error
+// that lists those entries. It returns any other error unchanged.
 //
-// A new kind gets the old group from PROJECT, so config/crd lists a file such as
-// bases/old.example.com_restores.yaml. controller-gen writes the CRD under the new group instead,
-// and kustomize then fails with a long error about the missing file.
+// After a group is renamed, a new kind still takes the old group from PROJECT, so config/crd lists
+// a file such as bases/old.example.com_restores.yaml. But controller-gen writes the CRD under the
+// new group, and kustomize fails with a long error about the missing file.
 func blameStaleEntries(renderErr error, stale []project.StaleEntry) error {
 	var causes []string
 	for _, s := range stale {

@@ -22,8 +22,9 @@ import (
 // glob patterns in generated.
 //
 // If either step fails, Commit restores both the changed and the generated files, and the error
-// says whether that worked. Other files are left alone, because the user may be editing them.
-// If somebody has saved one of the changed files meanwhile, the error names a copy of that text.
+// reports whether the rollback succeeded. Other files are left alone, because the user may be
+// editing them. If someone else has saved one of the changed files in the meantime, their version
+// is backed up, and the error says where.
 func (d *Draft) Commit(generated []string, finish func() error) error {
 	before, err := d.snapshot(generated)
 	if err != nil {
@@ -40,7 +41,7 @@ func (d *Draft) Commit(generated []string, finish func() error) error {
 	return d.rollBack(before, err)
 }
 
-// Flush writes the changes to disk. Unlike Commit, it restores nothing after a failure.
+// Flush writes the changes to disk. Unlike Commit, it does not roll back on failure.
 func (d *Draft) Flush() error {
 	for _, name := range d.Written() {
 		// Use the line endings of the file named by SaveLike, or else the file's previous ones.
@@ -61,8 +62,8 @@ func (d *Draft) Flush() error {
 	return nil
 }
 
-// replaceFile writes a file completely or not at all, even on a full disk. It keeps the file's
-// permissions. If name is a symbolic link, it replaces the target and keeps the link.
+// replaceFile writes a file atomically, even on a full disk, and preserves its permissions. If name
+// is a symbolic link, it replaces the target and keeps the link.
 func replaceFile(name string, text []byte) error {
 	err := os.MkdirAll(filepath.Dir(name), 0o755)
 	if err != nil {
@@ -72,7 +73,7 @@ func replaceFile(name string, text []byte) error {
 		name = target
 	}
 
-	// os.CreateTemp would give a new file the mode 0600, whatever the umask allows.
+	// Avoid os.CreateTemp, which would create the file with mode 0600 even if the umask allows more.
 	temporary := name + "." + rand.Text()[:6]
 	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
@@ -95,22 +96,23 @@ func replaceFile(name string, text []byte) error {
 	return os.Rename(temporary, name)
 }
 
-// Overwrite writes a file in place, as the go command writes go.mod, and under the same lock. If a
-// write fails, the file keeps its text; a new file stays empty. The file keeps its owner, its mode
-// and its links. A shorter text needs no free space, so a change can be taken back on a full disk.
+// Overwrite writes a file in place, using the same method and lock as the go command does for
+// go.mod. This preserves the file's owner, mode and links. If the write fails, an existing file
+// keeps its content and a new file stays empty. Shrinking a file requires no free space, so a
+// change can be reverted on a full disk.
 func Overwrite(name string, text []byte) error {
 	return lockedfile.Transform(name, func([]byte) ([]byte, error) { return text, nil })
 }
 
-// A snapshot holds the state, before a commit, of the files that the commit may touch.
+// A snapshot records the original state of the files that a commit may touch.
 type snapshot struct {
 	dir       string
 	generated []string             // glob patterns, relative to dir
 	files     map[string]savedFile // by path on disk
 	missing   []string             // the paths of the files that did not exist
 
-	// folders maps each directory that may receive a file to its FirstMissing, which tells restore
-	// how many levels of it the commit has created.
+	// folders maps each directory that may receive a file to its FirstMissing, so that restore knows
+	// which parent directories the commit created.
 	folders map[string]string
 }
 
@@ -159,7 +161,7 @@ func saveFile(name string) (savedFile, error) {
 	return savedFile{text, info.Mode(), link}, err
 }
 
-// forget makes restore leave the file with this path on disk alone.
+// forget excludes a file, given by its path on disk, from restore.
 func (s *snapshot) forget(name string) {
 	delete(s.files, name)
 	s.missing = slices.DeleteFunc(s.missing, func(other string) bool { return other == name })
@@ -225,7 +227,7 @@ func Matching(dir string, patterns []string) (names []string) {
 // FirstMissing returns the topmost directory that os.MkdirAll(dir) would create, or "" if dir
 // exists.
 func FirstMissing(dir string) (missing string) {
-	// The two variables become equal at the root, which is its own parent.
+	// The loop ends at the root, which is its own parent.
 	for ; dir != missing; missing, dir = dir, filepath.Dir(dir) {
 		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 			break

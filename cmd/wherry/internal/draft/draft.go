@@ -4,8 +4,8 @@
 // Package draft collects changes to a directory in memory, writes them to disk, and rolls them back
 // after a failure.
 //
-// File names are slash-separated and relative to the directory. Callers see text with LF line
-// endings and without a byte order mark. On disk, each file keeps its line endings and its mark.
+// File names are slash-separated and relative to the directory. Callers always see LF line endings
+// and no byte order mark, but each file's own endings and mark are preserved on disk.
 package draft
 
 import (
@@ -28,15 +28,15 @@ type Draft struct {
 	written map[string][]byte
 	removed map[string]bool
 
-	// seen holds each file's content on disk at the time when the draft first read or changed it.
-	// The value is nil if the file was missing.
+	// seen holds each file's content on disk when the draft first read or changed it, or nil if the
+	// file was missing.
 	seen map[string][]byte
 
-	// models maps a copied file to its source, whose line endings it gets. See SaveLike.
+	// models maps a copied file to the source whose line endings it inherits. See SaveLike.
 	models map[string]string
 }
 
-// New returns a draft without changes. dir need not exist.
+// New returns an empty draft of dir, which need not exist.
 func New(dir string) *Draft {
 	return &Draft{
 		Dir:     dir,
@@ -113,8 +113,8 @@ func (d *Draft) Create(name string, text []byte) error {
 	return nil
 }
 
-// SaveLike gives the new file name the line endings and the byte order mark of model, the file that
-// it was copied from. The draft must have read model by the time it is written to disk.
+// SaveLike makes the new file name inherit the line endings and byte order mark of model, the file
+// it was copied from. The draft must read model before it is written to disk.
 func (d *Draft) SaveLike(name, model string) { d.models[name] = model }
 
 // Remove removes a file, if there is one.
@@ -126,13 +126,13 @@ func (d *Draft) Remove(name string) {
 	}
 }
 
-// Written returns the files that are new or changed, sorted.
+// Written returns the sorted names of the new and changed files.
 func (d *Draft) Written() []string { return slices.Sorted(maps.Keys(d.written)) }
 
-// Removed returns the files that are removed, sorted.
+// Removed returns the sorted names of the removed files.
 func (d *Draft) Removed() []string { return slices.Sorted(maps.Keys(d.removed)) }
 
-// List returns the files directly in dir, sorted. A missing directory has none.
+// List returns the sorted names of the files directly in dir. A missing directory counts as empty.
 func (d *Draft) List(dir string) ([]string, error) {
 	return d.Walk(dir, func(string) bool { return true })
 }

@@ -15,9 +15,9 @@ func plain(text []byte) []byte {
 	return bytes.ReplaceAll(bytes.TrimPrefix(text, []byte(byteOrderMark)), []byte("\r\n"), []byte("\n"))
 }
 
-// savedLike is the reverse of plain: it returns text with the byte order mark and the line endings
-// of model. If model mixes LF and CRLF, each line that also occurs in model keeps its ending, and
-// new lines get the more frequent one.
+// savedLike is the inverse of plain: it returns text with the byte order mark and line endings of
+// model. If model mixes LF and CRLF, lines that also occur in model keep their endings, and new
+// lines use the more common ending.
 func savedLike(text, model []byte) []byte {
 	var saved bytes.Buffer
 	if bytes.HasPrefix(model, []byte(byteOrderMark)) {
@@ -29,8 +29,8 @@ func savedLike(text, model []byte) []byte {
 		defaultEnding = "\r\n"
 	}
 
-	// Lines are matched by content. The same content can occur several times, so each has a queue
-	// of endings, in the order of the file.
+	// Match lines by content. Because a line can occur several times, keep a queue of its endings in
+	// file order.
 	endings := map[string][]string{}
 	for line := range strings.Lines(strings.TrimPrefix(string(model), byteOrderMark)) {
 		if content, hasEnding := strings.CutSuffix(line, "\n"); hasEnding {

@@ -16,11 +16,11 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// archiveFolder receives the text that a rollback would destroy. A project's git ignores it.
+// archiveFolder holds backups of edits that a rollback would destroy. Projects ignore it in git.
 const archiveFolder = "bin"
 
-// rollBack restores the files after a commit has failed with cause. It returns cause together with
-// what has become of the files.
+// rollBack restores the files after a commit has failed with cause. It returns cause, wrapped with
+// the outcome of the rollback.
 func (d *Draft) rollBack(before *snapshot, cause error) error {
 	changed := d.changedByOthers(before.generated)
 	if len(changed) == 0 {
@@ -34,7 +34,7 @@ func (d *Draft) rollBack(before *snapshot, cause error) error {
 
 	archive, err := d.writeArchive(changed)
 	if err != nil {
-		// These files hold the only copy of their text, so they must stay as they are.
+		// The backup failed, so these files hold the only copy of the edits. Leave them alone.
 		for _, name := range names {
 			before.forget(d.onDisk(name))
 		}
@@ -54,8 +54,9 @@ func rollbackError(summary string, cause, restoreErr error) error {
 	return fmt.Errorf("%s: %w", summary, cause)
 }
 
-// changedByOthers returns those written or removed files whose text on disk is neither the original
-// nor the draft's. It leaves out the files that match the patterns in generated.
+// changedByOthers returns the written or removed files that someone else has edited: their content
+// on disk matches neither the original nor the draft. It skips files that match the patterns in
+// generated.
 func (d *Draft) changedByOthers(generated []string) (files []txtar.File) {
 	generatedNames := Matching(d.Dir, generated)
 	for _, name := range slices.Concat(d.Written(), d.Removed()) {

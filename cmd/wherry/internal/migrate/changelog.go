@@ -50,8 +50,8 @@ func whereToRead(ctx context.Context, changelogPath string, from, to origin.Orig
 	case from == to && to.Checkout == "":
 		return ""
 	case err != nil || from == to:
-		// Here from == to means the same local checkout. It may have been updated in place, and
-		// nothing records its previous commit.
+		// If from == to, both are the same local checkout. It may have been updated in place, but there
+		// is no record of its previous commit.
 		return generalAdvice
 	}
 

@@ -40,7 +40,7 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 
 	r := &record{Changes: map[string]change{}}
 	r.add(before, directives(mod))
-	// tidy saw today's code, so a new direct requirement comes from an import that the user has
+	// tidy ran on the current code, so a new direct requirement comes from an import that the user
 	// added, not from the migration.
 	maps.DeleteFunc(r.Changes, isNewDirectRequirement)
 
@@ -59,8 +59,8 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 	return r, ctx.Err()
 }
 
-// replayEdits makes the edits in original, the go.mod from before the migration, that the migration
-// made by itself rather than through go mod tidy. It takes them from the project's current go.mod.
+// replayEdits applies the migration's direct edits, as opposed to those of go mod tidy, to
+// original, the go.mod from before the migration. It infers them from the project's current go.mod.
 func (j journal) replayEdits(original *modfile.File) error {
 	for _, r := range j.mod.Replace {
 		if !slices.Contains([]string{origin.ControllerRuntime, origin.Root, origin.Test}, r.Old.Path) {
@@ -117,8 +117,8 @@ func (j journal) statementsAfterRevert(r *record) ([]string, error) {
 	return statements(mod), nil
 }
 
-// statements returns the lines and comments of mod in a form for comparison, which does not depend
-// on their order or on how they are grouped into blocks.
+// statements returns the lines and comments of mod, normalized so that comparisons ignore their
+// order and their grouping into blocks.
 func statements(mod *modfile.File) (all []string) {
 	for line := range strings.Lines(string(modfile.Format(mod.Syntax))) {
 		line = strings.TrimPrefix(line, "require ")

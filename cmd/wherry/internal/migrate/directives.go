@@ -63,7 +63,7 @@ func eachLine(mod *modfile.File, visit func(key, value string, line *modfile.Lin
 }
 
 // directives returns a snapshot of the lines that eachLine visits, by key. It omits the comment
-// that Wherry writes above its replace directive, which Undo must not keep as one of the user's.
+// that Wherry writes above its replace directive, so that Undo does not mistake it for the user's.
 func directives(mod *modfile.File) map[string]directive {
 	all := map[string]directive{}
 	eachLine(mod, func(key, value string, line *modfile.Line) {

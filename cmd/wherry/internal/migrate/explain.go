@@ -23,7 +23,7 @@ import (
 // A remedy is the advice for the compiler errors that match a regular expression.
 type remedy struct{ pattern, advice string }
 
-// lineRemedies are given for each line with such an error.
+// lineRemedies are reported once for each line with a matching error.
 var lineRemedies = []remedy{
 	{`wrong type for method Default\)`, "change Default to accept a pointer to your API type, or register it with WithCustomDefaulter"},
 	{`wrong type for method Validate\w+\)`,
@@ -48,7 +48,7 @@ var lineRemedies = []remedy{
 	{`\.HandleWarningHeader undefined`, "call HandleWarningHeaderWithContext, with a context as the first argument"},
 }
 
-// typeRemedies are given once for each type that no longer implements an interface.
+// typeRemedies are reported once for each type that no longer implements an interface.
 var typeRemedies = []remedy{
 	{`(SubResource|Status)\w+ \(missing method Apply\)`,
 		"add this method to the type: Apply(context.Context, runtime.ApplyConfiguration, ...client.SubResourceApplyOption) error"},
@@ -78,12 +78,12 @@ type compilerError struct{ file, line, message string }
 type item struct {
 	place, advice string
 
-	// typeID identifies the type that needs the edit, if that is not at place.
+	// typeID identifies the type to edit, if the edit belongs somewhere other than place.
 	typeID string
 }
 
 // explain returns advice for the errors that it recognizes in the output of compile. Errors that
-// one edit cures get one item.
+// are fixed by the same edit share one item.
 func explain(diagnostics string, mod *modfile.File, code *inspect.Inspection) (found []string) {
 	type edit struct{ target, advice string }
 	listed := map[edit]bool{}
@@ -132,8 +132,8 @@ func (e compilerError) explain(mod *modfile.File, code *inspect.Inspection) item
 	}
 }
 
-// dependency returns the required module that has the error, or nil. It leaves out the k8s.io
-// modules, which the user cannot upgrade, because their versions have to suit Wherry.
+// dependency returns the required module in which the error occurred, or nil. It skips the k8s.io
+// modules, which the user cannot upgrade because their versions must match Wherry's.
 func (e compilerError) dependency(mod *modfile.File) *modfile.Require {
 	for _, r := range mod.Require {
 		// A path in the module cache contains "/MODULE@".

@@ -36,9 +36,9 @@ func (j journal) migrated() bool {
 	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+backupSuffix)))
 }
 
-// hasOnlyCopies reports whether a project without a record has the backups of a migration. The
-// first version of make migrate left projects in that state. Merge tools also leave a go.mod.orig
-// behind, but theirs can be recognized because it already uses Wherry.
+// hasOnlyCopies reports whether a project with no record still has the backups from a migration,
+// which is how the first version of make migrate left projects. Merge tools also leave a
+// go.mod.orig behind, but unlike a backup, theirs already uses Wherry.
 func (j journal) hasOnlyCopies() bool {
 	backup, err := readMod(j.path("go.mod" + backupSuffix))
 	return err == nil && j.migrated() && !needsWherry(backup)
@@ -62,14 +62,14 @@ func (j journal) checkBackupPaths() error {
 	return nil
 }
 
-// begin returns the record for a run of a migration to add to. On the first run, it makes the
-// backups and returns a record without changes.
+// begin returns the record that this run of the migration will extend. On the first run, it makes
+// the backups and returns a record with no changes.
 func (j journal) begin(ctx context.Context) (*record, error) {
 	if j.migrated() {
 		return j.read(ctx)
 	}
 
-	// Copy go.mod last, so that the existence of its backup shows that both copies are complete.
+	// Copy go.mod last, so that its backup exists only once both copies are complete.
 	for _, name := range []string{"go.sum", "go.mod"} {
 		if err := copyContent(j.path(name), j.path(name+backupSuffix)); err != nil {
 			return nil, err

@@ -54,14 +54,14 @@ func matchingVersion(path, stagingVersion string) string {
 	return ""
 }
 
-// tooOld reports whether m is from an older Kubernetes release than stagingVersion. It is false for
-// other modules, because semver orders no version before "".
+// tooOld reports whether m is from an older Kubernetes release than stagingVersion. It returns
+// false for non-Kubernetes modules, because no version sorts before "" in semver.
 func tooOld(m module.Version, stagingVersion string) bool {
 	return semver.Compare(m.Version, matchingVersion(m.Path, stagingVersion)) < 0
 }
 
-// neededUpgrades returns the Kubernetes modules that mod requires at too old a version, each with
-// the version to upgrade it to.
+// neededUpgrades returns the outdated Kubernetes modules that mod requires, each with the version
+// to upgrade to.
 func neededUpgrades(mod *modfile.File, stagingVersion string) (upgrades []module.Version) {
 	for _, r := range mod.Require {
 		if tooOld(r.Mod, stagingVersion) {
@@ -101,8 +101,8 @@ func raiseKubernetes(mod *modfile.File, stagingVersion string) error {
 	return errors.Join(errs...)
 }
 
-// kubernetesVersions returns the version that a build uses of each Kubernetes module that mod
-// requires, by module path. It leaves out a module that is replaced by a fork or a directory.
+// kubernetesVersions maps the path of each Kubernetes module that mod requires to its effective
+// version, after replacements. It omits modules that are replaced by a fork or a directory.
 func kubernetesVersions(mod *modfile.File) map[string]string {
 	lines := directives(mod)
 	versions := map[string]string{}

@@ -89,7 +89,7 @@ func (p *project) migrate(ctx context.Context, target origin.Origin) error {
 	return withVendor(ctx, p, func() error { return p.useRecorded(ctx, target, tidyIfNeeded) })
 }
 
-// A tidyPolicy says when use runs go mod tidy, which also drops the project's unused requirements.
+// A tidyPolicy determines when use runs go mod tidy, which also drops unused requirements.
 type tidyPolicy int
 
 const (
@@ -154,7 +154,7 @@ func (p *project) use(ctx context.Context, target origin.Origin, policy tidyPoli
 		return err
 	}
 
-	// This must follow the updates, which can add a requirement on controller-runtime.
+	// Do this after the updates, because they can add a requirement on controller-runtime.
 	if err := raiseRuntime(p.mod); err != nil {
 		return err
 	}
@@ -182,9 +182,9 @@ func (p *project) canSkipTidy(target origin.Origin) bool {
 	return usesWherry(p.mod) && (target.Checkout != "" || origin.UsedBy(p.mod, p.dir) == target)
 }
 
-// raiseAddedKubernetes raises the Kubernetes modules that the go command has added to go.mod, at
-// whatever version some library requires. Raising them can add further ones, so it repeats until
-// none is too old.
+// raiseAddedKubernetes upgrades the Kubernetes modules that the go command has added to go.mod at
+// whatever version a library required. An upgrade can pull in more modules, so it repeats until
+// none is outdated.
 func (p *project) raiseAddedKubernetes(ctx context.Context, stagingVersion string) error {
 	for len(neededUpgrades(p.mod, stagingVersion)) > 0 {
 		if err := raiseKubernetes(p.mod, stagingVersion); err != nil {
@@ -232,8 +232,8 @@ func (p *project) keepRequired(ctx context.Context, version string) error {
 
 	p.mod.AddNewRequire(origin.Root, version, true)
 
-	// The go command reads the requirements of a module that is not imported only when it needs the
-	// whole module graph. Listing a pattern forces that.
+	// List a pattern to force the go command to load the whole module graph. Otherwise, it would not
+	// read the requirements of a module that nothing imports.
 	return p.update(ctx, "list", "-mod=mod", "-m", origin.Root+"/...")
 }
 

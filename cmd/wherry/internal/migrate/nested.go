@@ -19,9 +19,9 @@ import (
 )
 
 // nestedModules returns the modules in the project's subdirectories that depend on the project
-// through a replace directive with its directory. Such a module inherits the project's
-// requirements, but not its replace directives, so a migration can break it. Members of the
-// project's workspace inherit both, and are left out.
+// through a replace directive pointing at its directory. A migration can break these modules,
+// because they inherit the project's requirements but not its replace directives. Members of the
+// project's workspace inherit both, so they are omitted.
 func (p *project) nestedModules() (modules []*modfile.File) {
 	// Errors are ignored, because an unreadable directory or go.mod cannot have been part of a
 	// working build.

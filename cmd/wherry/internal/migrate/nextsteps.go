@@ -42,8 +42,8 @@ func (p *project) goVersion() string {
 	return p.mod.Go.Version
 }
 
-// printRaisedGo says so if the go line of the named file has changed. The project's colleagues, CI
-// and image then need a newer Go.
+// printRaisedGo tells the user if the go line of the named file has changed, because their
+// colleagues, CI and image builds will need a newer Go.
 func (p *project) printRaisedGo(file, before, after string) {
 	if after != before {
 		p.say("The go line of %s is raised from %s to %s. Whoever builds the operator needs that version of Go.",
@@ -51,11 +51,11 @@ func (p *project) printRaisedGo(file, before, after string) {
 	}
 }
 
-// printRaisedKubernetes tells the user if a Kubernetes module has a later version after the
-// migration than before, because that explains compiler errors that have nothing to do with Wherry.
-// The arguments are results of kubernetesVersions.
+// printRaisedKubernetes tells the user if the migration upgraded a Kubernetes module, because the
+// upgrade can cause compiler errors unrelated to Wherry. The arguments come from
+// kubernetesVersions.
 func (p *project) printRaisedKubernetes(before, after map[string]string) {
-	// One module serves as the example, preferably client-go, which is the best known.
+	// Show one module as an example, preferably client-go, which is the best known.
 	for _, path := range slices.Concat([]string{clientGo}, slices.Sorted(maps.Keys(before))) {
 		oldVersion, wasRequired := before[path]
 		if wasRequired && semver.Compare(after[path], oldVersion) > 0 {

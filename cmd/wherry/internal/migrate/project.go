@@ -73,8 +73,8 @@ func (p *project) rememberModText() {
 	p.knownModText, _ = content(p.path("go.mod")) // readMod and atomically report an unreadable file
 }
 
-// printOverwrittenEdits prints how go.mod has changed since this command last read or wrote it. Call
-// it before overwriting the file: downloads can take minutes, in which the user may save an edit.
+// printOverwrittenEdits prints any changes to go.mod since this command last read or wrote it. Call
+// it before overwriting the file, because the user may have saved an edit during a long download.
 func (p *project) printOverwrittenEdits() {
 	known := p.knownModText
 	p.rememberModText()

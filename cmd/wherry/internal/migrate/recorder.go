@@ -43,7 +43,7 @@ func (r *recorder) save() error {
 	r.record.Changes = maps.Clone(r.earlierChanges)
 	r.record.add(r.before, directives(r.journal.mod))
 
-	// A matching fingerprint lets Undo restore the backups, which would lose any edits by the user.
+	// Clear the fingerprint if the user has made edits, or Undo would restore the backups over them.
 	r.record.Fingerprint = ""
 	if r.noUserEdits {
 		r.record.Fingerprint = r.journal.fingerprint()

@@ -17,9 +17,8 @@ import (
 // module provides. The groups are the package path and the module path.
 var missingPackage = regexp.MustCompile(`(?m)finding module for package ((k8s\.io/[\w-]+)\S*)$`)
 
-// explainRemoved improves goErr, an error of the go command, if it was caused by imports of
-// packages that Kubernetes has removed. The returned error lists those imports. Any other error is
-// returned unchanged.
+// explainRemoved replaces goErr, an error from the go command, with a list of the offending imports
+// if it was caused by packages that Kubernetes has removed. It returns any other error unchanged.
 //
 // The go command's own message is misleading in this case: it is about the latest version of
 // Kubernetes, where the command went looking for the packages, rather than the required version.

@@ -11,11 +11,11 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// This file has the advice that depends only on the former version of controller-runtime.
+// This file contains the advice that depends only on the former controller-runtime version.
 
-// editsSince returns general advice for an operator written for the given version of
-// controller-runtime. It returns nothing for v0.20 up to the version whose API Wherry has, because
-// inspect and explain point to the individual lines to edit for those.
+// editsSince returns general advice for an operator written for the given controller-runtime
+// version. It returns nothing from v0.20 through the version that Wherry implements, because for
+// those versions, inspect and explain point to the exact lines to edit.
 func editsSince(version string) []string {
 	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
 	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, but Wherry implements the %s API", minor, wherryMinor)
@@ -38,8 +38,8 @@ func editsSince(version string) []string {
 	return edits
 }
 
-// silentChanges lists changes of behaviour that cause no compiler error. Each came with the given
-// version of controller-runtime, or with the Kubernetes modules which that version requires.
+// silentChanges lists behaviour changes that cause no compiler error. Each was introduced by the
+// given controller-runtime version or by the Kubernetes modules that it requires.
 var silentChanges = []struct{ version, advice string }{
 	{"v0.21", "GetConfig no longer limits the rate of requests. To keep the old limit, set QPS to 20 and Burst to 30 in its result"},
 	{"v0.22", "JSON no longer has `creationTimestamp: null`. Golden files change, and so does a hash of a pod template's JSON. " +
@@ -48,8 +48,8 @@ var silentChanges = []struct{ version, advice string }{
 	{"v0.23", "The metric workqueue_depth has one series for each priority. Sum them in your alerts and dashboards"},
 }
 
-// printSilentChanges lists the silentChanges after the given version of controller-runtime. They
-// are no to-do items, because the command cannot tell when the user has dealt with them.
+// printSilentChanges lists the silentChanges since the given controller-runtime version. They are
+// not to-do items, because the command cannot tell when the user has dealt with them.
 func (p *project) printSilentChanges(version string) {
 	minor := semver.MajorMinor(version)
 	var lines []string

@@ -79,7 +79,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	return nil
 }
 
-// An undoing holds the state of one call of Undo.
+// An undoing holds the state of a single Undo call.
 type undoing struct {
 	*project
 	clientGo change // how the migration changed the required version of client-go

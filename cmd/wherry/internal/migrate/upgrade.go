@@ -109,8 +109,8 @@ func needsWherry(mod *modfile.File) bool {
 	return usesWherry(mod) || origin.Required(mod, origin.Root) != ""
 }
 
-// download resolves query to a published version, stores that in u.to, and downloads all of its
-// modules. A failed download has to be noticed here, because in a workspace tidy runs with -e and
+// download resolves query to a published version, stores it in u.to, and downloads all of its
+// modules. A failed download must be caught here, because in a workspace, tidy runs with -e and
 // would ignore it.
 func (u *upgrade) download(ctx context.Context, query string) (err error) {
 	u.say("Looking up Wherry at %s.", query)
@@ -128,8 +128,8 @@ func (u *upgrade) download(ctx context.Context, query string) (err error) {
 	return nil
 }
 
-// refuseDowngrade returns errAlreadyNewer if the project uses a newer version than u.to, and then
-// prints the command that forces a downgrade. It also fails if the versions cannot be compared.
+// refuseDowngrade returns errAlreadyNewer, and prints how to force a downgrade, if the project uses
+// a newer version than u.to. It also fails if the versions cannot be compared.
 func (u *upgrade) refuseDowngrade(ctx context.Context) error {
 	forceCommand := "wherry upgrade " + u.to.Version
 	if u.to.Checkout != "" {
@@ -165,9 +165,9 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 	return u.atomically(moveWithVendor, others...)
 }
 
-// moveModules moves the other modules of the workspace to u.to, and then the project itself. Only
-// the project's to-do list is printed, so it gets the reminders about the others' vendor
-// directories. Their own to-do lists are not used.
+// moveModules moves the other modules of the workspace to u.to, and then the project itself.
+// Reminders about the other modules' vendor directories go on the project's to-do list, because
+// that is the only list that is printed.
 func (u *upgrade) moveModules(ctx context.Context, others []*project) error {
 	for _, other := range others {
 		u.say("%s is in the same workspace, so it is updated too.", other.dir)
@@ -277,7 +277,7 @@ func (u *upgrade) versionChanges() (lines []string) {
 		addIfChanged("go", "go", u.mod.Go.Version)
 	}
 	for _, r := range u.mod.Require {
-		// Wherry replaces controller-runtime whichever version is required.
+		// The required controller-runtime version is irrelevant, because Wherry replaces it.
 		if !r.Indirect && r.Mod.Path != origin.ControllerRuntime {
 			addIfChanged("require "+r.Mod.Path, r.Mod.Path, r.Mod.Version)
 		}

@@ -74,8 +74,8 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	return u.build(ctx)
 }
 
-// withVendorStep adds the update of the vendor directory, if there is one, to the steps that err
-// gives the user. The new scaffold may import packages that the directory lacks.
+// withVendorStep extends the instructions in err with a step that updates the vendor directory, if
+// there is one, because the new scaffold may import packages that are not vendored yet.
 func withVendorStep(err error, vendor *vendorFolder, mayHaveEdits bool) error {
 	if vendor == nil {
 		return err

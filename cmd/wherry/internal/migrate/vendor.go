@@ -26,8 +26,8 @@ type vendorFolder struct {
 	command string // "mod" for go mod vendor, or "work" for go work vendor
 }
 
-// findVendor returns the vendor directory of p's workspace, or else that of p itself, or nil if
-// neither has one. A module in a workspace can have its own for builds outside the workspace.
+// findVendor returns the vendor directory of p's workspace, falling back to p's own, or nil if
+// neither exists. A workspace module can have its own directory for builds outside the workspace.
 func findVendor(p *project) *vendorFolder {
 	candidates := []*vendorFolder{{&project{dir: p.dir, out: p.out}, p.path("vendor"), "mod"}}
 	if p.workspace != nil {
@@ -83,8 +83,7 @@ func withFreshVendor(ctx context.Context, p *project, target origin.Origin, chan
 		return err
 	}
 
-	// Always vendor a local checkout again, because its code can change while go.mod stays the
-	// same.
+	// Always re-vendor a local checkout, because its code can change without any change to go.mod.
 	if target.Checkout == "" && v.matchesGoMod(ctx) {
 		return nil
 	}

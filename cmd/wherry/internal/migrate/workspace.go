@@ -56,7 +56,7 @@ func findWorkspace(ctx context.Context, dir string) (*workspace, error) {
 			moduleDir = filepath.Join(filepath.Dir(name), moduleDir)
 		}
 
-		// A module with an unreadable go.mod is skipped. Compiling the project reports it later.
+		// Skip a module whose go.mod is unreadable. The error surfaces when the project is compiled.
 		if info, err := os.Stat(moduleDir); err == nil && os.SameFile(info, projectInfo) {
 			result = w
 		} else if mod, err := readMod(filepath.Join(moduleDir, "go.mod")); err == nil {

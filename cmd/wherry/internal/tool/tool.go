@@ -16,9 +16,9 @@ import (
 	"time"
 )
 
-// droppedEnv lists the environment variables that commands do not inherit. If make or a git hook
-// has started this program, they describe the caller's build or repository, and must not affect a
-// command in another project.
+// droppedEnv lists the environment variables that commands do not inherit. When this program is
+// started by make or a git hook, they describe the caller's build or repository, and must not leak
+// into another project.
 var droppedEnv = []string{"MAKEFLAGS", "MFLAGS", "MAKEOVERRIDES", "MAKELEVEL", "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}
 
 // Command returns a command that runs in dir, outside of any Go workspace.
@@ -38,9 +38,8 @@ func Run(ctx context.Context, dir, name string, args ...string) (string, error) 
 	return Output(Command(ctx, dir, name, args...))
 }
 
-// Output runs cmd and returns its standard output without surrounding white space, even if cmd
-// fails. The error then includes the standard error output. If cmd.Stderr is set, it receives that
-// output too.
+// Output runs cmd and returns its trimmed standard output, even if cmd fails. On failure, the error
+// includes the standard error output, which is also copied to cmd.Stderr if that is set.
 func Output(cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = io.MultiWriter(&stderr, cmp.Or(cmd.Stderr, io.Discard))
@@ -55,7 +54,7 @@ func Output(cmd *exec.Cmd) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// Quote quotes path, if necessary, so that a shell reads it as one word. It is for commands that
+// Quote quotes path, if necessary, so that a shell reads it as one word. Use it in commands that
 // are printed for the user to copy.
 func Quote(path string) string {
 	specialStart := path == "" || strings.ContainsAny(path[:1], "#~=")
