@@ -36,12 +36,13 @@ func (o Origin) commit(ctx context.Context) string {
 		return revision
 	}
 	if !o.hasHistory() {
-		// git would search the parent directories, and might find an unrelated repository.
+		// Don't ask git, which would search the parent directories and might find an unrelated
+		// repository.
 		return ""
 	}
 
-	// Prefer the commit recorded in the binary, because the checkout may have changed since the
-	// build. go run records none.
+	// Prefer the commit recorded in the binary, because the checkout may have changed since the build.
+	// Binaries built by go run don't record one.
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, setting := range info.Settings {
 			if setting.Key == "vcs.revision" {

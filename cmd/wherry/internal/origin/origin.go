@@ -31,15 +31,15 @@ const (
 	Number = "0.22.0"
 	// Root is the path of Wherry's root module.
 	Root = "github.com/wherry-dev/wherry"
-	// Test is the path of the module with envtest.
+	// Test is the path of the module that contains envtest.
 	Test = Root + "/test"
 	// ControllerRuntime is the path of the module that Wherry's compat module replaces.
 	ControllerRuntime = "sigs.k8s.io/controller-runtime"
-	// API is the version of controller-runtime whose API Wherry has.
+	// API is the controller-runtime version whose API Wherry implements.
 	API = "v0.25.3"
 )
 
-// Origin is where Wherry comes from. Exactly one field is set.
+// An Origin identifies where Wherry comes from. Exactly one field is set.
 type Origin struct {
 	// Version is a release, or the pseudo-version of a commit.
 	Version string
@@ -49,8 +49,8 @@ type Origin struct {
 
 // Find returns the checkout or the version that this program was built from.
 func Find() (Origin, error) {
-	// Look for a checkout around this source file. The module cache never passes this test, because
-	// it would store the compat module in a directory named compat@version.
+	// Check whether this source file is part of a checkout. The module cache cannot be mistaken for
+	// one, because it stores the compat module in a directory named compat@version.
 	_, file, _, _ := runtime.Caller(0)
 	checkout := filepath.Join(file, "../../../../..")
 	if _, err := os.Stat(filepath.Join(checkout, "compat", "go.mod")); err == nil && filepath.IsAbs(checkout) {
@@ -66,10 +66,10 @@ func Find() (Origin, error) {
 		"run go install in your clone's cmd/wherry directory, with GOWORK=off")
 }
 
-// String returns the version, or names the checkout.
+// String returns the version, or "from" followed by the checkout's path.
 func (o Origin) String() string { return cmp.Or(o.Version, "from "+o.Checkout) }
 
-// IsRelease reports whether this is neither a checkout nor an untagged commit.
+// IsRelease reports whether o is a release, rather than a checkout or an untagged commit.
 func (o Origin) IsRelease() bool { return o.Version != "" && !module.IsPseudoVersion(o.Version) }
 
 // Same reports whether o and other refer to the same source. Unlike ==, it treats the different
@@ -78,15 +78,15 @@ func (o Origin) Same(other Origin) bool {
 	return o.Checkout == other.Checkout && o.module(".") == other.module(".")
 }
 
-// Dir returns a directory with the files of one of Wherry's modules, which it downloads if
-// necessary. subdir is the module's place in the repository, such as "examples/operator". The
+// Dir returns the directory that holds one of Wherry's modules, downloading the module if
+// necessary. subdir is the module's path within the repository, such as "examples/operator". The
 // caller must not modify the files.
 func (o Origin) Dir(ctx context.Context, subdir string) (string, error) {
 	if o.Checkout != "" {
 		return filepath.Join(o.Checkout, subdir), nil
 	}
 
-	// The go command ignores a go.mod in os.TempDir, so no project can affect the result.
+	// Run in os.TempDir, where the go command ignores any go.mod, so no project affects the result.
 	out, err := tool.Run(ctx, os.TempDir(), "go", "mod", "download", "-json", o.module(subdir).String())
 	var result struct{ Dir, Error string }
 	decodeErr := json.Unmarshal([]byte(out), &result)
@@ -110,9 +110,9 @@ func (o Origin) module(subdir string) module.Version {
 	return m
 }
 
-// compatVersion returns the version with which "make release" tags the compat module. The major and
-// minor numbers are controller-runtime's. The patch number encodes Wherry's release with two digits
-// per part, so v0.1.0 becomes v0.25.100.
+// compatVersion returns the version that "make release" uses to tag the compat module. Its major
+// and minor numbers are controller-runtime's, and its patch number encodes Wherry's release with
+// two digits per part, so v0.1.0 becomes v0.25.100.
 func compatVersion(release string) string {
 	prerelease, patch := semver.Prerelease(release), 0
 	for part := range strings.SplitSeq(strings.TrimSuffix(strings.TrimPrefix(release, "v"), prerelease), ".") {

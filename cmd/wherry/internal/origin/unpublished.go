@@ -20,9 +20,9 @@ var cloneComment = []string{
 	"// To move to another Wherry, run wherry upgrade.",
 }
 
-// isUnpublished reports whether o is a checkout that records no release at the address Root. Root
-// is then a placeholder, under which anyone could publish code. A release on a private host does
-// not change that.
+// isUnpublished reports whether o is a checkout with no recorded release at the address Root. In
+// that case, Root is a placeholder under which anyone could publish code, even if there is a
+// release on a private host.
 func (o Origin) isUnpublished() bool {
 	if o.Checkout == "" {
 		return false
@@ -53,8 +53,8 @@ func (o Origin) updateCloneComment(mod *modfile.File) {
 	}
 }
 
-// WithoutCloneComment returns a copy of comments without those that [Origin.Force] writes. The
-// remaining ones are the user's.
+// WithoutCloneComment returns a copy of comments without those that [Origin.Force] writes, leaving
+// only the user's.
 func WithoutCloneComment(comments []modfile.Comment) []modfile.Comment {
 	return slices.DeleteFunc(slices.Clone(comments), func(c modfile.Comment) bool {
 		return slices.Contains(cloneComment, strings.TrimSpace(c.Token))

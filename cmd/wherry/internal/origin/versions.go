@@ -24,8 +24,8 @@ import (
 // the go command has to clone the repository.
 const lookupLimit = 5 * time.Minute
 
-// Resolve returns the version that go get would take for a query, such as v0.2.0, latest, a branch
-// or a commit.
+// Resolve returns the version that go get would select for a query, such as v0.2.0, latest, a
+// branch or a commit.
 func Resolve(ctx context.Context, query string) (Origin, error) {
 	version, _, err := lookUp(ctx, query)
 	if err != nil {
@@ -36,13 +36,12 @@ func Resolve(ctx context.Context, query string) (Origin, error) {
 	return Origin{Version: Origin{Version: version}.module(".").Version}, nil
 }
 
-// lookUp asks the go command which version of Root a query resolves to, and when that was
-// committed.
+// lookUp asks the go command to resolve query to a version of Root and its commit time.
 func lookUp(ctx context.Context, query string) (version string, commitTime time.Time, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, lookupLimit, fmt.Errorf("no response within %s", lookupLimit))
 	defer cancel()
 
-	// The go command ignores a go.mod in os.TempDir, so no project can affect the result.
+	// Run in os.TempDir, where the go command ignores any go.mod, so no project affects the result.
 	out, err := tool.Run(ctx, os.TempDir(), "go", "list", "-mod=readonly", "-m", "-json", Root+"@"+query)
 	if ctx.Err() != nil {
 		err = fmt.Errorf("look up %s@%s: %w", Root, query, context.Cause(ctx))
@@ -91,8 +90,8 @@ func UsedBy(mod *modfile.File, dir string) Origin {
 }
 
 // OlderThan reports whether o is known to be older than other. Two releases are compared by
-// version. Anything else is compared by commit time, because a commit's pseudo-version does not say
-// which releases precede it. The result is false if either side is a fork, or a checkout without a
+// version, and anything else by commit time, because a pseudo-version does not reveal which
+// releases precede its commit. The result is false if either side is a fork or a checkout without a
 // git repository.
 func (o Origin) OlderThan(ctx context.Context, other Origin) (bool, error) {
 	if o == other || !o.hasHistory() || !other.hasHistory() {

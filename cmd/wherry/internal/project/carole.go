@@ -8,9 +8,9 @@ import "bytes"
 // HasCARole reports whether the permissions to write the webhooks' CA bundle belong in a separate
 // ClusterRole.
 //
-// Projects from earlier releases keep those permissions in the manager's role. Their overlays do
-// not know about the separate one, so an install that should have only Roles would get a
-// ClusterRole.
+// Projects from earlier releases keep these permissions in the manager's role. Their overlays don't
+// know about the separate role, so adding it would leak a ClusterRole into an install that should
+// use only Roles.
 func (p *Project) HasCARole() bool {
 	if p.Config.HasWebhooks() {
 		return p.Files.Has("config/rbac/webhook_ca_binding.yaml")

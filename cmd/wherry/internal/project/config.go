@@ -28,7 +28,7 @@ type Config struct {
 	grouped map[resource.GVK]bool
 }
 
-// newConfig writes a PROJECT file without entries into files.
+// newConfig writes a PROJECT file with no entries into files.
 func newConfig(files *draft.Draft, module, name, domain string) (*Config, error) {
 	c := &Config{
 		files:   files,
@@ -93,8 +93,8 @@ func (c *Config) Own() []resource.Resource {
 	return slices.DeleteFunc(c.Entries(), func(r resource.Resource) bool { return !r.HasAPI() })
 }
 
-// Kinds returns the kinds that the project defines, sorted. A name that occurs in several groups is
-// qualified as by GroupKind.
+// Kinds returns the sorted names of the kinds that the project defines. A name that occurs in
+// several groups is qualified with GroupKind.
 func (c *Config) Kinds() (kinds []string) {
 	for _, r := range c.Own() {
 		name := r.Kind
@@ -127,9 +127,8 @@ func (c *Config) Version(kind, version string) (resource.Resource, error) {
 	return resource.Resource{}, fmt.Errorf("%s has no version %q, only %s", kind, version, strings.Join(names, ", "))
 }
 
-// Hub returns the version of a kind that the other versions convert to. For a kind without
-// conversion, it returns the first version. It fails if the kind is unknown or is in several
-// groups.
+// Hub returns the conversion hub of a kind, or its first version if it has no conversion. It fails
+// if the kind is unknown or exists in several groups.
 func (c *Config) Hub(kind string) (resource.Resource, error) {
 	versions := c.Versions(kind)
 	if groups := groupsOf(versions); len(groups) > 1 {
@@ -140,7 +139,7 @@ func (c *Config) Hub(kind string) (resource.Resource, error) {
 		return versions[max(0, slices.IndexFunc(versions, resource.Resource.HasConversionWebhook))], nil
 	}
 
-	// The kind is unknown. Suggest the groups that have it, or else the kinds that exist.
+	// The kind is unknown. Suggest other groups that define it, or else list the existing kinds.
 	name, group, _ := strings.Cut(kind, ".")
 	if groups := groupsOf(c.Versions(name)); len(groups) > 0 {
 		return resource.Resource{}, fmt.Errorf("the group %q has no kind %s: use --group %s",
@@ -190,8 +189,8 @@ func (c *Config) copyEntries() (all []resource.Resource) {
 	return all
 }
 
-// Edit replaces the entries with the result of edit, which receives a copy of them. The text of
-// unchanged entries is left as it is.
+// Edit replaces the entries with the result of calling edit on a copy of them. It preserves the
+// text of unchanged entries.
 func (c *Config) Edit(edit func([]resource.Resource) []resource.Resource) error {
 	oldEntries, newEntries := c.data.Resources, edit(c.copyEntries())
 	c.data.Resources = newEntries
@@ -225,8 +224,8 @@ func asItem(r resource.Resource) string {
 		r.Webhooks = nil
 	}
 
-	// operator-sdk rejects the controllers list. So write "controller: true" instead if the list
-	// has only the default name.
+	// operator-sdk rejects the controllers list, so write "controller: true" instead if the list
+	// contains only the default name.
 	if slices.Equal(r.GetControllerNames(), []string{strings.ToLower(r.Kind)}) {
 		r.Controller, r.Controllers = true, nil
 	}
@@ -235,7 +234,7 @@ func asItem(r resource.Resource) string {
 	return string(text)
 }
 
-// Warnings returns a line for each duplicate key in the file. A git merge can leave such keys.
+// Warnings returns a warning for each duplicate key in the file, such as a git merge can leave.
 func (c *Config) Warnings() (lines []string) {
 	file, err := c.source()
 	if err != nil { // editText reports this error

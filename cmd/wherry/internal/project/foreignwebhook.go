@@ -12,8 +12,8 @@ type ForeignWebhook struct {
 	// IgnoreFailure sets failurePolicy=ignore, which admits writes while the operator is down.
 	IgnoreFailure bool
 
-	// Subresources lists the subresources that the validator checks too. Their requests change the
-	// spec and carry the whole object. Only Pods have such subresources.
+	// Subresources lists the subresources that are also validated, because their requests change the
+	// spec and carry the whole object. Only Pods have any.
 	Subresources []string
 
 	// Unseen is a sentence for a comment in the generated code. It names a subresource through

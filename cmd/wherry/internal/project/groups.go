@@ -52,7 +52,7 @@ func (c *Config) InGroup(group string) []resource.Resource {
 
 func (c *Config) isAmbiguous(kind string) bool { return len(groupsOf(c.Versions(kind))) > 1 }
 
-// GroupFlag returns the text to append to a suggested command line for r's kind. That is " --group
+// GroupFlag returns the suffix that a suggested command needs to identify r's kind: " --group
 // GROUP" if another group has a kind of the same name, and "" otherwise.
 func (c *Config) GroupFlag(r resource.Resource) string {
 	if !c.isAmbiguous(r.Kind) {
@@ -64,7 +64,7 @@ func (c *Config) GroupFlag(r resource.Resource) string {
 // AddGroup prepares the PROJECT file for the first kind of a new API group. It returns a GVK with
 // the Group and Domain for that kind's entry.
 //
-// The project's first group sets its domain. Any later group turns on multigroup.
+// The first group determines the project's domain, and any later group enables multigroup.
 func (c *Config) AddGroup(name string) (resource.GVK, error) {
 	isFirst := len(c.Own()) == 0
 	if isFirst && !c.data.MultiGroup {
@@ -132,8 +132,7 @@ func (p *Project) findLayouts() error {
 		marker := regexp.MustCompile(`\+groupName="?` + regexp.QuoteMeta(r.QualifiedGroup()) + `["\s]`)
 		hasFlatPackage := slices.ContainsFunc(flatFiles, func(file *gosource.File) bool { return marker.Match(file.Bytes()) })
 
-		// An entry is flat only if its type is not in api/GROUP/VERSION, and api/VERSION belongs to
-		// its group.
+		// An entry is flat only if its type is not in api/GROUP/VERSION and its group owns api/VERSION.
 		p.Config.grouped[r.GVK] = groupedTypesFile != nil || !hasFlatPackage
 	}
 	return nil
@@ -145,8 +144,8 @@ func (c *Config) isGrouped(r resource.Resource) bool {
 		return c.grouped[r.GVK]
 	}
 
-	// A new entry follows its group: an entry of the same version if there is one, or else the
-	// first.
+	// A new entry copies the layout of another entry in its group: one with the same version if
+	// possible, or else the first.
 	others := c.InGroup(r.QualifiedGroup())
 	if len(others) == 0 {
 		return c.data.MultiGroup
@@ -155,16 +154,17 @@ func (c *Config) isGrouped(r resource.Resource) bool {
 	return c.grouped[others[max(0, sameVersion)].GVK]
 }
 
-// isFirstGroup reports whether r is in the group that the project began with. That is the group in
-// the flat layout or, if the user has moved it, the group of the first entry.
+// isFirstGroup reports whether r is in the project's original group: the one that uses the flat
+// layout or, if the user has moved it, the group of the first entry.
 func (c *Config) isFirstGroup(r resource.Resource) bool {
 	own := c.Own()
 	flatIndex := slices.IndexFunc(own, func(other resource.Resource) bool { return !c.isGrouped(other) })
 	return len(own) == 0 || own[max(0, flatIndex)].QualifiedGroup() == r.QualifiedGroup()
 }
 
-// controllerPackageName returns the package name for a kind's controller. Existing files in the
-// directory decide, because files that the user has moved there may still be in package controller.
+// controllerPackageName returns the package name for a kind's controller. It follows any existing
+// files in the directory, because files that the user moved there may still be in package
+// controller.
 func (p *Project) controllerPackageName(v Values) string {
 	// An unreadable file is reported later, when the controller is written.
 	files, _ := p.GoFolder(v.ControllerFolder())

@@ -106,8 +106,8 @@ func CheckVersion(version string) error {
 	return nil
 }
 
-// camelCase turns an invalid kind into a suggestion for an error message. If that is still invalid,
-// it returns a fixed example.
+// camelCase turns an invalid kind into a suggestion for an error message. If the result is still
+// invalid, it returns a fixed example.
 func camelCase(s string) string {
 	var b strings.Builder
 	for _, w := range word.FindAllString(s, -1) {

@@ -17,13 +17,13 @@ import (
 // A foreign kind is one that the project does not define.
 
 // Named returns the entries with the given kind, in any group. It ignores case, because file names
-// use the kind in lower case.
+// use the lowercased kind.
 func (c *Config) Named(kind string) []resource.Resource {
 	return slices.DeleteFunc(c.Entries(), func(r resource.Resource) bool { return !strings.EqualFold(r.Kind, kind) })
 }
 
-// PlaceForeign completes v with the location of the code for the foreign kind r. If the project has
-// a namesake, the code goes into directories that are named after r's group.
+// PlaceForeign returns v with the location of the code for the foreign kind r filled in. If the
+// project has a namesake, the code goes into directories named after r's group.
 func (p *Project) PlaceForeign(v Values, r resource.Resource) Values {
 	namesakes := slices.DeleteFunc(p.Config.Named(r.Kind), func(other resource.Resource) bool {
 		return other.QualifiedGroup() == r.QualifiedGroup()
@@ -33,8 +33,8 @@ func (p *Project) PlaceForeign(v Values, r resource.Resource) Values {
 		return v
 	}
 
-	// Take the shortest prefix of the group that no namesake may use: auth, then auth.acme, and so
-	// on.
+	// Pick the shortest prefix of the group that no namesake could be using: auth, then auth.acme, and
+	// so on.
 	labels := strings.Split(r.QualifiedGroup(), ".")
 	for n := range labels {
 		folder := strings.Join(labels[:n+1], ".")
@@ -63,8 +63,8 @@ func (p *Project) followsNamesake(r resource.Resource) bool {
 		return false
 	}
 
-	// Releases up to 0.8.0 gave such a kind the unqualified names if they were free, and it keeps
-	// them. The name of its roles file shows whether that happened.
+	// Releases up to 0.8.0 gave such a kind the unqualified names if they were free. If the name of
+	// its roles file shows that this happened, the kind keeps those names.
 	return !p.Files.Has("config/rbac/" + strings.ToLower(r.Kind) + "_roles.yaml")
 }
 

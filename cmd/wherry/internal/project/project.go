@@ -29,7 +29,7 @@ import (
 // StorageMarker is the kubebuilder marker on the type of the version that the API server stores.
 const StorageMarker = "storageversion"
 
-// A Project is an operator's directory, together with changes that are not written yet.
+// A Project is an operator's directory, together with pending changes.
 type Project struct {
 	Files  *draft.Draft
 	Config *Config
@@ -39,12 +39,12 @@ type Project struct {
 	WithoutKeep bool
 	// WithoutOwnStatus is set if new code must not use builder.IgnoreOwnStatus.
 	WithoutOwnStatus bool
-	// FlowStyle is set if new manifests get flow style, like the project's ManagerFile.
+	// FlowStyle is set if new manifests should use flow style, to match the project's ManagerFile.
 	FlowStyle bool
 }
 
-// New returns a project in memory that has only a PROJECT file. If name is empty, it defaults to
-// the last element of module. domain is empty if the project has no kind yet.
+// New returns an in-memory project that contains only a PROJECT file. If name is empty, it defaults
+// to the last element of module. domain is empty if the project has no kind yet.
 func New(dir, module, name, domain string) (*Project, error) {
 	files := draft.New(dir)
 	config, err := newConfig(files, module, cmp.Or(name, projectName(module)), domain)
@@ -88,8 +88,8 @@ func findRoot(dir string) (string, error) {
 	return "", errors.New("no PROJECT file in this directory or any parent: change to a project's directory, or create one with wherry new")
 }
 
-// hasOperatorTests reports whether a file in test/e2e mentions package operatortest. That tells a
-// project written by wherry new from one written by kubebuilder.
+// hasOperatorTests reports whether a file in test/e2e mentions package operatortest, which
+// distinguishes projects created by wherry new from those created by kubebuilder.
 func hasOperatorTests(files *draft.Draft) bool {
 	names, _ := files.List("test/e2e") // treat an unreadable directory as empty
 	return slices.ContainsFunc(names, func(name string) bool {
@@ -98,8 +98,8 @@ func hasOperatorTests(files *draft.Draft) bool {
 	})
 }
 
-// CheckModule returns an error if go.mod and PROJECT name different modules. New import paths are
-// built from PROJECT, so they would not resolve.
+// CheckModule returns an error if go.mod and PROJECT name different modules, because new import
+// paths are built from PROJECT and would not resolve.
 func (p *Project) CheckModule() error {
 	text, _ := p.Files.Read("go.mod") // missing if the module's root is a parent directory
 	if module := modfile.ModulePath(text); module != "" && module != p.Config.Module() {
@@ -109,8 +109,8 @@ func (p *Project) CheckModule() error {
 	return nil
 }
 
-// Stored returns the version of a kind that the API server stores and the project's code uses. That
-// is the version with the StorageMarker, or the hub if none has it.
+// Stored returns the version of a kind that the API server stores and the project's code uses: the
+// version with the StorageMarker, or the hub if no version is marked.
 func (p *Project) Stored(kind string) (resource.Resource, error) {
 	hub, err := p.Config.Hub(kind)
 	if err != nil {
@@ -129,8 +129,8 @@ func (p *Project) Stored(kind string) (resource.Resource, error) {
 	return hub, nil
 }
 
-// TypesFile returns the file that declares the Go type of v's kind and version. That is
-// v.TypesFile(), unless the user has moved the type.
+// TypesFile returns the file that declares the Go type of v's kind and version, which is
+// v.TypesFile() unless the user has moved the type.
 func (p *Project) TypesFile(v Values) (*gosource.File, error) {
 	file, err := p.declaring(v)
 	if err == nil && file == nil {

@@ -51,7 +51,7 @@ func (p *Project) GoFiles() ([]*gosource.File, error) {
 	return p.parseGo(slices.DeleteFunc(names, func(name string) bool { return strings.Contains("/"+name, "/testdata/") }))
 }
 
-// GoFolder parses the Go files in dir, except for generated ones. A missing directory has none.
+// GoFolder parses the non-generated Go files in dir. A missing directory counts as empty.
 func (p *Project) GoFolder(dir string) ([]*gosource.File, error) {
 	names, err := p.Files.List(dir)
 	if err != nil {
@@ -98,8 +98,8 @@ func (p *Project) EditGo(name string, edit func(*gosource.File) error) error {
 	return nil
 }
 
-// CreateGo writes a new Go file into the draft. It fails if the file exists, or declares a name
-// that its package already has.
+// CreateGo writes a new Go file into the draft. It fails if the file already exists or would
+// redeclare a name in its package.
 func (p *Project) CreateGo(name string, file *gosource.File) error {
 	others, err := p.GoFolder(path.Dir(name))
 	if err != nil {
@@ -133,7 +133,7 @@ func readYAML(files *draft.Draft, name string) (*yamlsource.File, error) {
 }
 
 // Kustomization returns the path of the kustomization file in dir, and whether it exists. If there
-// is none, the path has the usual name.
+// is none, the path ends in kustomization.yaml.
 func (p *Project) Kustomization(dir string) (name string, exists bool) {
 	for _, name := range KustomizationNames {
 		if p.Files.Has(path.Join(dir, name)) {

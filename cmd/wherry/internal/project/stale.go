@@ -13,19 +13,19 @@ import (
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 )
 
-// A StaleEntry is an entry of the PROJECT file whose API group differs from that of its Go type.
-// A search and replace of the group leaves such entries, because PROJECT has the group in two
-// parts: storage.example.com is "group: storage" and "domain: example.com".
+// A StaleEntry is a PROJECT entry whose API group differs from that of its Go type. Renaming a
+// group by search and replace leaves such entries behind, because PROJECT splits the group in two:
+// storage.example.com becomes "group: storage" and "domain: example.com".
 type StaleEntry struct {
 	Entry       resource.Resource
 	GroupInCode string // from the marker +groupName
 	File        string // the Go file with that marker
 }
 
-// String describes the entry, and says how to correct it.
+// String describes the entry and explains how to correct it.
 func (s StaleEntry) String() string {
-	// Keep the entry's group if only the domain has changed. It may have several labels, and it
-	// names the directories of a project with several groups.
+	// Keep the entry's group if only the domain has changed, because the group may have several
+	// labels, and in a multi-group project it names the directories.
 	group := s.Entry.Group
 	domain, isSameGroup := strings.CutPrefix(s.GroupInCode, group+".")
 	if !isSameGroup {
@@ -38,7 +38,7 @@ func (s StaleEntry) String() string {
 		remedy += fmt.Sprintf(", and rename the directories named %s to %s", s.Entry.Group, group)
 	}
 
-	// The search has missed these paths too, because they have the group with hyphens.
+	// A search and replace also misses webhook paths, which spell the group with hyphens.
 	if s.Entry.HasDefaultingWebhook() || s.Entry.HasValidationWebhook() {
 		remedy += ", and check that the paths in its webhook markers have " + strings.ReplaceAll(s.GroupInCode, ".", "-")
 	}
@@ -47,8 +47,8 @@ func (s StaleEntry) String() string {
 		s.Entry.Kind, s.Entry.Version, s.Entry.QualifiedGroup(), s.File, s.GroupInCode, remedy)
 }
 
-// StaleEntries returns the entries whose group the user has renamed in the code, but not in
-// PROJECT. It leaves out an entry whose code it cannot find or read.
+// StaleEntries returns the entries whose group the user has renamed in the code but not in PROJECT.
+// It skips entries whose code it cannot find or read.
 func (p *Project) StaleEntries() []StaleEntry {
 	var stale []StaleEntry
 	for _, entry := range p.Config.Own() {
@@ -57,8 +57,8 @@ func (p *Project) StaleEntries() []StaleEntry {
 			continue
 		}
 
-		// Usually the listed entry is this one. If it is another, the user has deleted this
-		// entry's type, and what we have found is a kind of the same name in another group.
+		// Usually the match is this entry itself. If it is a different one, the user has deleted this
+		// entry's type, and groupInCode has found a namesake in another group.
 		isListed := slices.ContainsFunc(p.Config.InGroup(group), func(other resource.Resource) bool {
 			return other.Kind == entry.Kind && other.Version == entry.Version
 		})
@@ -75,7 +75,7 @@ var groupMarker = regexp.MustCompile(`(?m)^//\s*\+groupName="?([^"\s]+)`)
 // groupInCode returns the API group of the package that declares the entry's type, and the file
 // that names the group. Both are empty if there is no such package or marker.
 func (p *Project) groupInCode(entry resource.Resource) (group, file string) {
-	// Try both layouts. findLayouts goes by the entry's group, so it can be wrong for a stale
+	// Try both layouts, because findLayouts relies on the entry's group and can be wrong for a stale
 	// entry.
 	for _, groupFolder := range []string{entry.Group, ""} {
 		typesFile, err := p.declaring(Values{GroupFolder: groupFolder, Version: entry.Version, Kind: entry.Kind})

@@ -14,16 +14,16 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// ManagerFile has the operator's Deployment.
+// ManagerFile is the manifest that contains the operator's Deployment.
 const ManagerFile = "config/manager/manager.yaml"
 
-// HasFlowStyle reports whether the text of a ManagerFile has the style of the releases before 0.17.0.
+// HasFlowStyle reports whether the text of a ManagerFile uses the style from before release 0.17.0.
 func HasFlowStyle(manager []byte) bool {
 	return bytes.Contains(manager, []byte("{matchLabels: *labels}"))
 }
 
-// inBlockStyle converts the manifests among a template's entries, including the items for existing
-// kustomizations.
+// inBlockStyle converts the manifests among a template's entries to block style, including the
+// items to be added to existing kustomizations.
 func inBlockStyle(entries []txtar.File) (converted []txtar.File, err error) {
 	for _, entry := range entries {
 		if name, _, _ := strings.Cut(entry.Name, " @"); path.Ext(name) == ".yaml" {
