@@ -14,8 +14,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// collisions lists additions to the scaffold that a user may have made too. git reports no conflict
-// if the two are in different places, so the user gets advice when a merge adds text to file.
+// collisions lists additions to the scaffold that a user may also have made independently. git
+// reports no conflict if the two are in different places, so an entry's advice is shown whenever a
+// merge adds its text to its file.
 var collisions = []struct{ file, text, advice string }{
 	{
 		"config/manager/manager.yaml", "kind: PodDisruptionBudget",
@@ -54,8 +55,8 @@ func (m *Merge) adviseOnCollisions(merged *changeSet) {
 	}
 }
 
-// adviseOnNamespaces advises regenerating the overlay of wherry add namespaces if the merge adds
-// RBAC files. The overlay may not know about their ClusterRoles.
+// adviseOnNamespaces suggests rerunning wherry add namespaces if the merge adds RBAC files, because
+// the existing overlay may not account for their ClusterRoles.
 func (m *Merge) adviseOnNamespaces() {
 	_, hasOverlay := m.project.Kustomization(project.NamespacesConfig)
 	if hasOverlay && slices.ContainsFunc(m.added, func(name string) bool { return path.Dir(name) == rbacConfig }) {
@@ -67,8 +68,8 @@ func (m *Merge) adviseOnNamespaces() {
 // patchByIndex matches a JSON patch path that addresses an item of a scaffolded list by its index.
 var patchByIndex = regexp.MustCompile(`/(rules|args|env|ports|volumes|volumeMounts|webhooks)/\d`)
 
-// adviseOnIndexes lists the user's patches that address a list item by index. After the merge they
-// may still render, but change the wrong item.
+// adviseOnIndexes lists the user's patches that address a list item by index. After the merge,
+// these may still render but modify the wrong item.
 func (m *Merge) adviseOnIndexes() {
 	changesManifests := func(name string) bool { return name == mainFile || strings.HasPrefix(name, "config/") }
 	if !slices.ContainsFunc(m.project.Files.Written(), changesManifests) {
@@ -85,9 +86,9 @@ func (m *Merge) adviseOnIndexes() {
 		change.Listing("These files patch a list item by index. The merge may have moved the item, so check the manifests:", names))
 }
 
-// replacedNames returns the scaffolded names that the user has replaced everywhere, such as the
-// namespace. These are the names that occur in the base, but no longer in the project's files. It
-// must be called before the files are merged.
+// replacedNames returns the scaffolded names, such as the namespace, that occur in the base but
+// that the user has since replaced throughout the project. It must be called before the files are
+// merged.
 func (m *Merge) replacedNames() []string {
 	config, err := project.ParseConfig(m.base[project.ConfigFile])
 	if err != nil { // freshLike has already reported this error
@@ -108,8 +109,8 @@ func (m *Merge) replacedNames() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return bytes.Contains(projectText, []byte(name)) })
 }
 
-// adviseOnNames lists the files in which the merge has reintroduced a replaced name. That happens
-// because the new scaffold is rendered with the names of the base.
+// adviseOnNames lists the files in which the merge has reintroduced a replaced name. This can
+// happen because the new scaffold is rendered with the names from the base.
 func (m *Merge) adviseOnNames(replaced []string) {
 	var places []string
 	for _, file := range m.project.Files.Written() {

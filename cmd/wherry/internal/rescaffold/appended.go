@@ -8,9 +8,9 @@ import (
 	"context"
 )
 
-// mergeBeforeAppended merges a Makefile without the lines that the user has appended, and then puts
-// them back. Otherwise they would conflict with a line that the new scaffold adds to its last
-// recipe. ok is false if even this merge is not clean.
+// mergeBeforeAppended merges a Makefile with the user's appended lines set aside, and then puts
+// them back. Otherwise, they would conflict with any line that the new scaffold adds to its last
+// recipe. ok is false if the merge still isn't clean.
 func mergeBeforeAppended(ctx context.Context, scratch string, own, base, fresh []byte) (merged []byte, ok bool) {
 	// Try the new scaffold's last line first, because the user may have copied it already.
 	end := endOfLastLine(own, fresh)

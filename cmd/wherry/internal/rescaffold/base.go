@@ -24,8 +24,8 @@ import (
 )
 
 // CheckCommand returns an error if the command was built from a checkout whose templates have since
-// changed, for example by git pull. A project would then get the checkout's current library
-// together with an outdated scaffold.
+// changed, for example by git pull. Upgrading would combine the checkout's current library with an
+// outdated scaffold.
 func CheckCommand(command origin.Origin) error {
 	if command.Checkout == "" {
 		return nil
@@ -45,8 +45,8 @@ func CheckCommand(command origin.Origin) error {
 }
 
 // readRecord returns the record of the scaffold that the project last received. needsRewrite is set
-// if the project has no record in the current format. Without any record, the first commit serves
-// as the base, and the user gets advice about that.
+// if the project has no record in the current format. If there is no record at all, it falls back
+// to the first commit as the base and warns the user.
 func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffold.Record, needsRewrite bool, err error) {
 	record, err = scaffold.ReadRecord(m.project.Files)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,8 +66,8 @@ func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffol
 		return record, false, nil
 	}
 
-	// PlainRelease was the first to write a record, and did not store the previous base. If it
-	// merged into this project, that base was the first commit.
+	// PlainRelease, the first release to write a record, did not store the previous base. If it ever
+	// merged into this project, it must have started from the first commit.
 	record.Previous, err = repo.firstCommit(ctx, m.project.Config.Name())
 	if errors.Is(err, errNoBase) {
 		return record, true, nil
@@ -75,9 +75,9 @@ func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffol
 	return record, true, err
 }
 
-// resumeLastMerge returns the base to merge from, which depends on what became of the last merge.
-// If the user discarded it as a whole, its changes are merged again. Otherwise, those of them that
-// the project lacks are recorded as missed.
+// resumeLastMerge returns the base to merge from, which depends on the outcome of the last merge.
+// If the user discarded that merge entirely, its changes are merged again. Otherwise, any of its
+// changes that the project lacks are recorded as missed.
 func (m *Merge) resumeLastMerge(record scaffold.Record) scaffold.Base {
 	missed, discarded := m.reviewLastMerge(record)
 	if discarded {

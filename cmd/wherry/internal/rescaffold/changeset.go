@@ -11,15 +11,15 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// A changeSet holds the changes that a three-way merge is to apply, in the form of working copies
-// of the old and the new scaffold. To take a change out of the set, make the two agree on it.
+// A changeSet holds the pending changes of a three-way merge, as working copies of the old and the
+// new scaffold. To remove a change from the set, make the two copies agree.
 type changeSet struct {
 	base, fresh scaffold.Base
 }
 
 // takeOut removes a file from the set, so that the caller can add it outside the merge. It also
-// removes the file from the resources of its kustomization, where git would see a conflict with the
-// entries that wherry add has appended. isResource reports whether it was listed there.
+// removes the file from its kustomization's resources, where it would conflict with the entries
+// that wherry add has appended. isResource reports whether the file was listed there.
 func (c *changeSet) takeOut(name string) (isResource bool, err error) {
 	delete(c.fresh, name)
 

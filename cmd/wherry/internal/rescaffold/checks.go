@@ -21,7 +21,7 @@ import (
 // flagDefinition matches a flag definition in the scaffold's cmd/main.go, and captures the name.
 var flagDefinition = regexp.MustCompile(`flags\.(?:\w*Var|\w*Func|Bool|Duration|Int|String)\((?:&[\w.]+, )?"([\w-]+)",`)
 
-// doubleFlags returns the scaffold's flags that the user has defined too. If the two definitions
+// doubleFlags returns the scaffold's flags that the user has also defined. If the two definitions
 // are in different places, git reports no conflict and the operator compiles, but it panics at
 // startup.
 func (m *Merge) doubleFlags() (names []string) {
@@ -41,9 +41,9 @@ func (m *Merge) doubleFlags() (names []string) {
 		definitions[string(match[1])]++
 	}
 
-	// For a flag that this merge adds, any second mention in the program counts. The user's code
-	// may have other reasons to mention an older flag, so that counts only if cmd/main.go defines
-	// it twice, as it does when both sides of a conflict were kept.
+	// For a flag that this merge adds, treat any second mention in the program as a duplicate. The
+	// user's code may mention an older flag for other reasons, so report it only if cmd/main.go
+	// defines it twice, as happens when both sides of a conflict are kept.
 	for _, match := range flagDefinition.FindAllSubmatch(m.fresh[mainFile], -1) {
 		name := string(match[1])
 		argument := []byte(strconv.Quote(name) + ",")
@@ -56,8 +56,8 @@ func (m *Merge) doubleFlags() (names []string) {
 }
 
 // tryOverlays renders each kustomization before the merge is written, so that Generate can tell new
-// failures from old ones. After the merge, the default one must render, and so must any that
-// renders now. One that already fails may be a component, or need flags.
+// failures from old ones. The default kustomization must render after the merge, as must any that
+// renders now. The others are excused, because they may be components or require flags.
 func (m *Merge) tryOverlays(ctx context.Context) {
 	_, _ = fmt.Fprintln(m.out, "Checking the manifests. This can take a few minutes the first time.")
 
@@ -106,8 +106,8 @@ func (m *Merge) Generate(ctx context.Context) error {
 	return errors.Join(append(failures, m.reportBindings(bindings))...)
 }
 
-// reportBindings returns an error if this merge has introduced any of the broken bindings. If all
-// of them were broken before, it only prints them.
+// reportBindings returns an error if this merge introduced any of the broken bindings. If they were
+// all broken already, it only prints them.
 func (m *Merge) reportBindings(broken []string) error {
 	if slices.ContainsFunc(broken, func(binding string) bool { return !slices.Contains(m.brokenBefore, binding) }) {
 		return change.Refusal(change.OnBrokenBindings, broken)

@@ -10,26 +10,27 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// These Makefile lines tell make run where to keep the cluster's data. The first uses DATA wherever
-// it was set, and the second only if it was set on the command line.
+// These Makefile lines tell make run where to keep the cluster's data. The first honors DATA no
+// matter where it was set, and the second only if it was set on the command line.
 const (
 	dataFromVariable    = "run: export WHERRY_DATA_DIR = $(DATA)\n"
 	dataFromCommandLine = "run: export WHERRY_DATA_DIR = $(if $(filter command,$(origin DATA)),$(DATA),.wherry)\n"
 )
 
 var (
-	// dataDefinition matches the scaffold's variable DATA with its comment.
+	// dataDefinition matches the scaffold's definition of DATA, including its comment.
 	dataDefinition = regexp.MustCompile(`(?m)^#.*\nDATA = .*\n`)
 
-	// dataForOperator matches a line by which make run passes the user's DATA to the operator.
+	// dataForOperator matches a line through which make run passes the user's own DATA to the operator.
 	dataForOperator = regexp.MustCompile(`(?m)^(export|(override +)?ARGS|run:|\t.*bin/run)[^#\n]*\bDATA\b`)
 )
 
-// withholdDataVariable withholds the definition of DATA from a project that predates 0.9.0. Such a
-// project may already use that name in its Makefile, an included file or the environment.
+// withholdDataVariable withholds the definition of DATA from a project that predates 0.9.0, which
+// may already use that name in its Makefile, an included file or the environment.
 //
-// Only an explicit make run DATA=DIR then moves the cluster's data. If the project already passes
-// DATA to the operator, that command has another meaning, and the data stays where it is.
+// In such a project, only an explicit make run DATA=DIR moves the cluster's data. If the project
+// already passes DATA to the operator, even that command means something else, so the data never
+// moves.
 func (m *Merge) withholdDataVariable(base, fresh scaffold.Base) {
 	const name = "Makefile"
 	own, err := m.project.Files.Read(name)

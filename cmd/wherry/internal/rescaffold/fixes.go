@@ -13,9 +13,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// This file has the changes to the scaffold that also concern the files and lines that wherry add
-// has written, which a three-way merge would miss. Each fix takes its change out of the pending
-// ones, and applies it to the project directly. Hashes such as 64172a7 identify early releases.
+// This file handles scaffold changes that also affect the files and lines written by wherry add,
+// which a three-way merge would miss. Each fix removes its change from the pending set and applies
+// it directly to the project. Hashes such as 64172a7 identify early releases.
 
 const (
 	mainFile   = project.Program + "/main.go"
@@ -55,8 +55,8 @@ func isUserRoles(name string) bool {
 	return path.Dir(name) == rbacConfig && strings.HasSuffix(name, "_roles.yaml")
 }
 
-// caMarker matches the RBAC markers that allow writing a webhook's CA bundle, as releases up to
-// 64172a7 wrote them. Its groups are the marker without its verbs, and the resource name.
+// caMarker matches the RBAC markers that grant write access to a webhook's CA bundle, as written by
+// releases up to 64172a7. It captures the marker without its verbs, and the resource name.
 var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
 	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),` +
 	`resourceNames=([^,\s]+)),verbs=get;patch(?:;watch)?$`)
@@ -64,8 +64,8 @@ var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
 // movedMarker is the replacement for caMarker that assigns the permission to caRole.
 const movedMarker = "$1,verbs=get;patch;watch,roleName=" + caRole
 
-// moveMarkers assigns the CA markers for the named objects to caRole. A marker for any other object
-// was written by the user, and stays because it is needed even with cert-manager.
+// moveMarkers assigns the CA markers for the named objects to caRole. Markers for other objects are
+// the user's own, and are left alone because they are needed even with cert-manager.
 func moveMarkers(text []byte, names []string) []byte {
 	return caMarker.ReplaceAllFunc(text, func(marker []byte) []byte {
 		if name := caMarker.FindSubmatch(marker)[2]; !slices.Contains(names, string(name)) {
@@ -110,7 +110,7 @@ func (m *Merge) fixCARole(pending *changeSet) error {
 // addCARole assigns the project's CA markers to caRole, and adds the binding if any marker then
 // uses that role.
 func (m *Merge) addCARole() error {
-	// If the binding cannot be added, moving the markers would cost the operator its permissions.
+	// Without the binding, moving the markers would strip the operator of these permissions.
 	if _, canBind := m.project.Kustomization(rbacConfig); !canBind {
 		if binding := m.fresh[caBinding]; binding != nil {
 			m.miss(caBinding, nil, binding)

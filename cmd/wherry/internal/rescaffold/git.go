@@ -33,7 +33,7 @@ var errNoBase = errors.New("there is no base for a merge: the project has neithe
 const amendedAdvice = "The base of this merge was the commit that wherry new made. " +
 	"If you have amended that commit with your own edits, the merge may have undone them, so check git diff."
 
-// A repository is the git repository that a project is in. Names are relative to the project.
+// A repository is the git repository that contains a project. Names are relative to the project.
 type repository struct{ dir string }
 
 // list runs git with args, which must include -z, and returns the NUL-separated entries.
@@ -81,8 +81,8 @@ func (r repository) checkTracked(ctx context.Context, names []string) error {
 		}))
 }
 
-// untracked returns those of the named files that exist but are not tracked, divided by whether git
-// ignores them. names must not be empty.
+// untracked returns the named files that exist but are untracked, split by whether git ignores
+// them. names must not be empty.
 func (r repository) untracked(ctx context.Context, names []string) (visible, ignored []string, err error) {
 	others := []string{"ls-files", "-z", "--others", "--exclude-standard"}
 	visible, err = r.list(ctx, slices.Concat(others, []string{"--"}, names)...)
@@ -148,7 +148,7 @@ func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, 
 		return base, nil
 	}
 
-	// Prefer the commit's record, which has no user edits even if the commit was amended.
+	// Prefer the commit's record, which is free of user edits even if the commit was amended.
 	record, err := scaffold.ParseRecord(base[scaffold.BaseFile])
 	return record.Base, err
 }
@@ -165,8 +165,7 @@ func mergeText(ctx context.Context, scratch string, own, base, fresh []byte) (me
 		}
 	}
 
-	// With --diff3, a conflict includes the old lines, so the user can see what the scaffold
-	// changed.
+	// --diff3 includes the old lines in each conflict, so the user can see what the scaffold changed.
 	_, err = tool.Run(ctx, scratch, "git", append([]string{"merge-file", "--diff3"}, names...)...)
 	const maxConflicts = 127 // up to this value, the exit status is the number of conflicts
 	if status := exitStatus(err); status < 0 || status > maxConflicts {

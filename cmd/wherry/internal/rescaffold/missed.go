@@ -16,8 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// A missedChange is a change to one scaffold file that the project lacks, and that the merge does
-// not apply. It is shown to the user as a diff.
+// A missedChange is a change to a scaffold file that the project lacks and the merge does not
+// apply. It is shown to the user as a diff.
 type missedChange struct {
 	before, after []byte // before is nil for a new file
 }
@@ -31,12 +31,12 @@ func (m *Merge) miss(name string, before, after []byte) {
 	m.missed[name] = missedChange{before, after}
 }
 
-// reviewLastMerge checks how much of the previous merge is in the project's files. It returns the
-// changes that they lack, by file name, and reports whether that merge was discarded as a whole. If
-// only parts are missing, the user has probably declined them.
+// reviewLastMerge checks how much of the previous merge made it into the project. It returns the
+// missing changes by file name, and reports whether the whole merge was discarded. If only parts
+// are missing, the user has probably declined them.
 //
-// The record does not prove that its merge was kept. For example, an older project's first record
-// is an untracked file, which survives git reset --hard.
+// The presence of a record does not prove that its merge was kept. For example, an older project's
+// first record is an untracked file, which survives git reset --hard.
 func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]missedChange, discarded bool) {
 	if len(record.Previous) == 0 {
 		return nil, false
@@ -66,19 +66,18 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]misse
 			accepted++
 		}
 
-		// Single lines can still be missing, for example if the user kept their side of one
-		// conflict.
+		// Individual lines can still be missing, for example if the user kept their side of a conflict.
 		if presentText := withoutMissingLines(before, after, own); !bytes.Equal(presentText, after) {
 			missed[name] = missedChange{presentText, after}
 		}
 	}
 
-	// A single declined file counts as a choice. Otherwise the user could never decline a merge
-	// that changes only one file.
+	// Treat a single declined file as deliberate. Otherwise, the user could never decline a merge that
+	// changes only one file.
 	return missed, accepted == 0 && declined > 1
 }
 
-// A presence says how much of a change to the scaffold the user's file contains.
+// A presence describes how much of a scaffold change the user's file contains.
 type presence int
 
 const (
@@ -102,8 +101,8 @@ func presenceOf(before, after, own []byte) presence {
 		}
 	}
 
-	// A removed line that is still there counts against the change. Its absence proves nothing,
-	// because the user may have edited it.
+	// A removed line that is still present is evidence against the change. Its absence proves nothing,
+	// however, because the user may have edited it.
 	for line := range inBefore {
 		if !inAfter[line] && inOwn[line] {
 			linesAgainst++
@@ -120,11 +119,11 @@ func presenceOf(before, after, own []byte) presence {
 	}
 }
 
-// isUnrelated reports whether own, the user's file, lacks most lines of text, the scaffold's file
-// of the same name.
+// isUnrelated reports whether own, the user's file, lacks most of the lines in text, the scaffold's
+// file of the same name.
 func isUnrelated(own, text []byte) bool { return presenceOf(nil, text, own) == mostlyAbsent }
 
-// withoutMissingLines returns the text of after, minus the added lines that own does not have.
+// withoutMissingLines returns after, minus the added lines that are missing from own.
 func withoutMissingLines(before, after, own []byte) (presentText []byte) {
 	inBefore, inOwn := linesOf(before), linesOf(own)
 	for line := range strings.Lines(string(after)) {
@@ -137,7 +136,7 @@ func withoutMissingLines(before, after, own []byte) (presentText []byte) {
 
 func withoutSpaces(line string) string { return strings.Join(strings.Fields(line), "") }
 
-// linesOf returns the set of lines in text, without white space, which a formatter may have
+// linesOf returns the set of lines in text. It strips white space, which a formatter may have
 // changed.
 func linesOf(text []byte) map[string]bool {
 	lines := map[string]bool{}

@@ -16,8 +16,8 @@ import (
 )
 
 // adviseOnNestedModules lists the nested Go modules that contain kubebuilder markers. Up to release
-// 0.8.0, make generate read those markers. After this merge it skips them, although the operator
-// may need their RBAC rules.
+// 0.8.0, make generate read these markers, but after this merge it skips them, even though the
+// operator may need their RBAC rules.
 func (m *Merge) adviseOnNestedModules() {
 	if bytes.Contains(m.base["Makefile"], []byte("NESTED_MODULES")) {
 		return // the project already has the new behaviour

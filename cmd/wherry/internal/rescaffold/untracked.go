@@ -13,11 +13,11 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// untrackedAdvice returns the git add commands for the files that the merge has written and that
-// git does not track, or "" if there are none. Without them, the project would work here but not
-// in other clones.
+// untrackedAdvice returns the git add commands for any untracked files that the merge has written,
+// or "" if there are none. Unless those files are added, the project works here but not in other
+// clones.
 //
-// It must be called once the files are on disk, because the .gitignore of the scripts' directory
+// It must be called after the files are on disk, because the .gitignore in the scripts' directory
 // overrides the user's patterns.
 func (m *Merge) untrackedAdvice(ctx context.Context, written []string) string {
 	// An earlier merge may have added scripts that git ignores, and that were never committed.
@@ -42,7 +42,7 @@ func (m *Merge) untrackedAdvice(ctx context.Context, written []string) string {
 	return paragraphs(advice...)
 }
 
-// pathArguments returns names as arguments for a shell. The scripts are named by their directory.
+// pathArguments formats names as shell arguments, collapsing the scripts into their directory.
 func pathArguments(names []string) string {
 	var arguments []string
 	for _, name := range names {

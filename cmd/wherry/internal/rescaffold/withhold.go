@@ -44,15 +44,15 @@ var ownLines = []*regexp.Regexp{
 	//	// +kubebuilder:rbac:groups="",resources=events,...
 	regexp.MustCompile(`(?m)^// What every operator needs.*\n// \+kubebuilder:rbac:.*resources=events.*$`),
 
-	// The client's cache options, with the comments above them. They decide which writes are sent
+	// The client's cache options, with the comments above them. They determine which writes are sent
 	// and which kinds are cached, and a field index stops working if its kind is no longer cached.
 	//
 	//	options.Client.Cache = &client.CacheOptions{...}
 	regexp.MustCompile(`(?m)^(\t//.*\n)*\toptions\.Client\.Cache = .*$`),
 }
 
-// withholdOwnLines withholds all changes to ownLines, so that the project keeps its version of
-// them. Unlike the other functions, it edits base, into which it copies the lines of fresh.
+// withholdOwnLines withholds all changes to ownLines, so that the project keeps its own version.
+// Unlike the other functions, it edits base, by copying the lines from fresh into it.
 func withholdOwnLines(base, fresh scaffold.Base) {
 	for _, pattern := range ownLines {
 		if text := pattern.Find(fresh[mainFile]); text != nil {
@@ -67,9 +67,9 @@ func withholdOwnLines(base, fresh scaffold.Base) {
 //	utilruntime.Must(corev1.AddToScheme(scheme))
 var coreGroup = regexp.MustCompile(`(?m)^\t(corev1 "k8s.io/api/core/v1"|utilruntime\.Must\(corev1\.AddToScheme\(scheme\)\))\n`)
 
-// withholdCoreGroup withholds the core API group from a project of release 71265eb. If such a
-// project needs the group, it has added it elsewhere in the file, and a second import would not
-// compile.
+// withholdCoreGroup withholds the core API group from a project created by release 71265eb. If the
+// project needs the group, it already imports it elsewhere in the file, and a second import would
+// not compile.
 func withholdCoreGroup(base, fresh scaffold.Base) {
 	if !coreGroup.Match(base[mainFile]) {
 		fresh[mainFile] = coreGroup.ReplaceAll(fresh[mainFile], nil)
@@ -84,8 +84,9 @@ func withholdCoreGroup(base, fresh scaffold.Base) {
 //	...
 var flagVariables = regexp.MustCompile(`\n\tvar hooks .*\n(\tvar .*\n)+`)
 
-// withholdFlagVariables leaves those variables on one line in a project from before 0.13.0.
-// Splitting the line fixes nothing, and would conflict with edits of the cache options just above.
+// withholdFlagVariables keeps the flag variables on one line in a project from before 0.13.0.
+// Splitting the line fixes nothing, and would conflict with edits to the cache options just above
+// it.
 func withholdFlagVariables(base, fresh scaffold.Base) {
 	const oneLine = "\thooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, \"\"\n"
 	if !flagVariables.Match(base[mainFile]) {
@@ -93,8 +94,8 @@ func withholdFlagVariables(base, fresh scaffold.Base) {
 	}
 }
 
-// withholdCPULimit withholds the CPU limit from an operator that has run without one. The limit is
-// for namespaces with a quota, and could slow down a busy operator.
+// withholdCPULimit withholds the CPU limit from an operator that has been running without one. The
+// limit exists for namespaces with a quota, and could throttle a busy operator.
 func withholdCPULimit(base, fresh scaffold.Base) {
 	const name, limit = "config/manager/manager.yaml", `limits: {cpu: "1", `
 	if base[name] != nil && !bytes.Contains(base[name], []byte(limit)) {
@@ -102,14 +103,15 @@ func withholdCPULimit(base, fresh scaffold.Base) {
 	}
 }
 
-// dockerfileNotice matches the comment that the Dockerfile begins with since release 0.16.0, up to
-// the blank line after it:
+// dockerfileNotice matches the comment that has opened the Dockerfile since release 0.16.0,
+// including the blank line after it:
 //
 //	# make image and the release workflow ignore this file. ...
 var dockerfileNotice = regexp.MustCompile(`^# make image .*\n(#.*\n)*\n`)
 
-// withholdDockerfileNotice withholds dockerfileNotice if the user has changed how the file begins.
-// A comment is not worth a conflict, and Docker ignores a syntax directive that follows one.
+// withholdDockerfileNotice withholds dockerfileNotice if the user has changed the file's first
+// line. A comment is not worth a conflict, and Docker ignores a syntax directive that follows a
+// comment.
 func (m *Merge) withholdDockerfileNotice(base, fresh scaffold.Base) {
 	const name = "Dockerfile"
 	own, _ := m.project.Files.Read(name) // a deleted file needs no notice either
@@ -125,10 +127,10 @@ func (m *Merge) withholdDockerfileNotice(base, fresh scaffold.Base) {
 }
 
 var (
-	// renderRecipe matches the recipe of make render, as its group.
+	// renderRecipe matches the render target and captures its recipe.
 	renderRecipe = regexp.MustCompile(`(?m)^render:.*((?:\n\t.*)+\n)`)
-	// imageWarning matches the lines of that recipe that warn of an ignored IMG, since release
-	// 0.17.0. They are the part of its awk program from { hasPods = 1 } to "cat >&2".
+	// imageWarning matches the recipe's warning about an ignored IMG, added in release 0.17.0: the
+	// part of its awk program from { hasPods = 1 } to "cat >&2".
 	imageWarning = regexp.MustCompile(`(?m)^\t.*hasPods = 1.*\n(\t.*\n)*?\t.*"cat >&2".*\n`)
 )
 
@@ -146,12 +148,12 @@ func (m *Merge) withholdImageWarning(base, fresh scaffold.Base) {
 	}
 }
 
-// scaleRule matches the rule of an editor role that allows kubectl scale. That is a list item such
-// as {apiGroups: ["storage.acme.io"], resources: ["backups/scale"], verbs: [get, update, patch]}.
+// scaleRule matches the editor role's rule that allows kubectl scale, a list item such as
+// {apiGroups: ["storage.acme.io"], resources: ["backups/scale"], verbs: [get, update, patch]}.
 var scaleRule = regexp.MustCompile(`(?m)^- \{apiGroups: .*/scale"\].*\n`)
 
-// withholdScaleRule withholds scaleRule from an existing role. A deployer can grant only the
-// permissions that it has, so make deploy could fail with the wider role.
+// withholdScaleRule withholds scaleRule from an existing role. A deployer can grant only
+// permissions that it holds itself, so widening the role could break make deploy.
 func withholdScaleRule(base, fresh scaffold.Base) {
 	for name, text := range fresh {
 		if isUserRoles(name) && base[name] != nil && !scaleRule.Match(base[name]) {

@@ -69,8 +69,9 @@ func (d *definition) storageVersion() string {
 	return d.versionsWith(func(v definedVersion) bool { return v.Storage })[0]
 }
 
-// isOld reports whether version has been removed from the CRD or is being phased out. Any version
-// but the storage version is old if it is not served, is deprecated, or is in storedVersions.
+// isOld reports whether version has been removed from the CRD or is being phased out. A version
+// other than the storage version is old if it is not served, is deprecated, or is in
+// storedVersions.
 func (d *definition) isOld(version string) bool {
 	current := d.versionsWith(func(v definedVersion) bool {
 		if v.Storage {
@@ -107,8 +108,8 @@ func (m *migration) readDefinition(ctx context.Context) (*definition, error) {
 }
 
 // setStoredVersions reduces status.storedVersions to the storage version. It fails if the CRD's
-// spec has changed since the migration began: even if the storage version is the same now, objects
-// may have been stored in another one in between.
+// spec has changed since the migration began, because even if the storage version is the same now,
+// objects may have been stored in a different one in the meantime.
 func (m *migration) setStoredVersions(ctx context.Context) error {
 	return m.editStatus(ctx, func(crd *definition) error {
 		if crd.UID != m.crd.UID || crd.Generation != m.crd.Generation {

@@ -14,12 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// rewriteDependents updates all owner references that name an old version of the CRD to the storage
-// version. The garbage collector looks up an owner in the version that the reference names, so once
-// that version is removed, it would never delete the dependent.
+// rewriteDependents updates all owner references from old versions of the CRD to the storage
+// version. The garbage collector looks up an owner at the referenced version, so once that version
+// is removed, it would never delete the dependent.
 //
-// A resource that cannot be listed causes only a warning, because most clusters have one that is
-// unavailable or forbidden.
+// Failing to list a resource causes only a warning, because most clusters have some resource that
+// is unavailable or forbidden.
 func rewriteDependents(ctx context.Context, m *migration) error {
 	m.say("Looking for owner references to an old version across all resources.")
 	resources, unchecked, err := discover(ctx, m)
@@ -59,8 +59,8 @@ type dependentsPass struct {
 	repaired int // the objects that only had this command as a field manager, from an earlier run
 }
 
-// rewrite updates the owner references of obj, and then gives them back to their field managers.
-// Like patch, it returns an error only if the whole pass must stop.
+// rewrite updates the owner references of obj, and then returns ownership of them to their former
+// field managers. Like patch, it returns an error only if the whole pass must stop.
 func (p *dependentsPass) rewrite(ctx context.Context, resource schema.GroupVersionResource, obj *metav1.PartialObjectMetadata) error {
 	if !slices.ContainsFunc(obj.OwnerReferences, p.crd.isKindOf) {
 		return nil
@@ -85,8 +85,8 @@ func (p *dependentsPass) rewrite(ctx context.Context, resource schema.GroupVersi
 		return err
 	}
 
-	// An interrupted run, or a release before 0.20.0, may have sent only the first patch. The former
-	// manager is then unknown. It gets the reference back when it applies that again.
+	// An interrupted run, or a release before 0.20.0, may have sent only the first patch. In that case
+	// the former manager is unknown, but it regains the reference the next time it applies it.
 	repaired, err := p.patch(ctx, resource, obj, giveBack)
 	if repaired != nil {
 		p.repaired++
@@ -100,7 +100,7 @@ func (d *definition) isKindOf(owner metav1.OwnerReference) bool {
 }
 
 // moveOwnerReferences returns the changes that update the owner references of obj to the storage
-// version, and whether any reference needs that.
+// version, and reports whether any reference needs updating.
 func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (changes, bool) {
 	owners := slices.Clone(obj.OwnerReferences)
 	moved := false

@@ -15,8 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// discover returns each resource that can be listed and patched, in the version to patch it in. It
-// also returns an error message for each group version or resource that it has to leave out.
+// discover returns every resource that can be listed and patched, at the version to use for
+// patching. It also returns an error message for each group version or resource that it had to
+// skip.
 //
 // It avoids client-go's discovery client, which would link the types of all API groups into the
 // binary.
@@ -45,22 +46,23 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 	return resources, failures, nil
 }
 
-// A servedGroup has the resources of one API group whose objects can be dependents.
+// A servedGroup holds the resources in one API group whose objects can be dependents.
 type servedGroup struct {
 	resources    []schema.GroupVersionResource // each in its preferred version
 	versionCount map[string]int                // by the name of the resource
 	failures     []string                      // one for each version whose resources are unknown
 }
 
-// needsCRD reports whether resource may be a custom one with several versions. Only its CRD then
-// says in which version to patch it. The user may lack the permission to read other CRDs.
+// needsCRD reports whether resource may be a custom resource with several versions, in which case
+// only its CRD can tell which version to patch. Other CRDs are not read, because the user may lack
+// permission.
 func (g servedGroup) needsCRD(resource schema.GroupVersionResource) bool {
 	mayBeCustom := strings.Contains(resource.Group, ".")
 	mayHaveOtherVersion := g.versionCount[resource.Resource] > 1 || len(g.failures) > 0
 	return mayBeCustom && mayHaveOtherVersion
 }
 
-// discoverGroup asks each version of group for its resources.
+// discoverGroup lists the resources in each version of group.
 func discoverGroup(ctx context.Context, m *migration, group metav1.APIGroup) servedGroup {
 	served := servedGroup{versionCount: map[string]int{}}
 	for _, v := range group.Versions { // the preferred one is first
@@ -87,18 +89,18 @@ func discoverGroup(ctx context.Context, m *migration, group metav1.APIGroup) ser
 	return served
 }
 
-// shouldSearch reports whether to look for dependents in r. Events are left out, because there are
-// many, and the garbage collector ignores them.
+// shouldSearch reports whether to look for dependents in r. Events are skipped, because they are
+// numerous and the garbage collector ignores them.
 func shouldSearch(group string, r metav1.APIResource) bool {
 	isEvent := r.Name == "events" && (group == "" || group == "events.k8s.io")
 	canRewrite := slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "patch")
 	return canRewrite && !isEvent
 }
 
-// inStorageVersion returns a custom resource in its storage version, because a patch through
-// another version drops the fields which that version lacks. It returns resource as it is if that
-// has no CRD, or if the storage version is not served. In that case the patch can drop such fields,
-// as any other client's write does.
+// inStorageVersion returns a custom resource at its storage version, because patching through
+// another version drops any fields that the other version lacks. It returns resource unchanged if
+// there is no CRD or the storage version is not served. In that case, the patch can drop fields,
+// just like any other client's write.
 func inStorageVersion(ctx context.Context, m *migration, resource schema.GroupVersionResource) (schema.GroupVersionResource, error) {
 	crd, err := get[definition](ctx, m, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"+resource.GroupResource().String())
 	if apierrors.IsNotFound(err) {

@@ -10,10 +10,12 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// Whoever changes an owner reference becomes its only field manager, and server-side apply does not
-// remove what another manager has. If this command stayed a manager, an operator could no longer
-// release a dependent, which would then be deleted with its owner. So a second patch, which changes
-// only the managed fields, gives the reference back. This file computes that patch.
+// This file computes the patch that returns an owner reference to its former field managers.
+//
+// Whoever changes an owner reference becomes its sole field manager, and server-side apply does not
+// remove fields that another manager owns. If this command remained a manager, an operator could no
+// longer release a dependent, which would then be deleted along with its owner. To prevent this,
+// the command sends a second patch that changes only the managed fields.
 
 // isOwnEntry reports whether e lists fields that a run of this command has taken over.
 func isOwnEntry(e metav1.ManagedFieldsEntry) bool {
@@ -21,7 +23,7 @@ func isOwnEntry(e metav1.ManagedFieldsEntry) bool {
 }
 
 // giveBackFields returns the changes that remove this command from the field managers of obj, and
-// whether there are any. Each of its fields goes back to the managers that have it in former.
+// reports whether there are any. Each of its fields returns to the managers that own it in former.
 func giveBackFields(obj *metav1.PartialObjectMetadata, former []metav1.ManagedFieldsEntry) (changes, bool) {
 	if !slices.ContainsFunc(obj.ManagedFields, isOwnEntry) {
 		return changes{}, false
@@ -44,13 +46,13 @@ func giveBackFields(obj *metav1.PartialObjectMetadata, former []metav1.ManagedFi
 		}
 	}
 
-	// Removing the last entry would not help: the next apply would then assign every field to the
-	// manager "before-first-apply". A later run can remove it, once the object has another manager.
+	// Never remove the last entry, or the next apply would assign every field to the
+	// "before-first-apply" manager. A later run can remove it once the object has another manager.
 	return changes{ResourceVersion: obj.ResourceVersion, ManagedFields: entries}, len(entries) > 0
 }
 
-// addEntry adds e to entries. If its manager already has an entry, the fields of the two are merged,
-// because the server would keep only one.
+// addEntry adds e to entries. If e's manager already has an entry, addEntry merges their fields,
+// because the server would keep only one of the two.
 func addEntry(entries []metav1.ManagedFieldsEntry, e metav1.ManagedFieldsEntry) []metav1.ManagedFieldsEntry {
 	for i, other := range entries {
 		if isSameManager(other, e) {
@@ -61,8 +63,8 @@ func addEntry(entries []metav1.ManagedFieldsEntry, e metav1.ManagedFieldsEntry) 
 	return append(entries, e)
 }
 
-// isSameManager reports whether the server regards two entries as one. It keeps updates through
-// different versions apart, but not applies.
+// isSameManager reports whether the server treats two entries as the same manager. It distinguishes
+// updates made through different API versions, but not applies.
 func isSameManager(a, b metav1.ManagedFieldsEntry) bool {
 	if a.Manager != b.Manager || a.Operation != b.Operation || a.Subresource != b.Subresource {
 		return false
@@ -70,7 +72,7 @@ func isSameManager(a, b metav1.ManagedFieldsEntry) bool {
 	return a.Operation == metav1.ManagedFieldsOperationApply || a.APIVersion == b.APIVersion
 }
 
-// withFields returns e with other fields.
+// withFields returns a copy of e with its fields replaced.
 func withFields(e metav1.ManagedFieldsEntry, fields *fieldpath.Set) metav1.ManagedFieldsEntry {
 	if text, err := fields.ToJSON(); err == nil { // the fields were read from JSON, so this succeeds
 		e.FieldsV1 = metav1.NewFieldsV1(string(text))

@@ -46,9 +46,9 @@ func (m migrator) ask(ctx context.Context) bool {
 	return err == nil
 }
 
-// request creates a StorageVersionMigration, waits for its result and deletes it again.
+// request creates a StorageVersionMigration, waits for its result, and then deletes it.
 func (m migrator) request(ctx context.Context) error {
-	// List the objects first. If they cannot be read, the migrator would wait without saying why.
+	// List the objects first, because the migrator would hang silently if they cannot be read.
 	before := map[types.UID]string{} // the resourceVersion of each object
 	if err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(obj *metav1.PartialObjectMetadata) error {
 		before[obj.UID] = obj.ResourceVersion
@@ -87,9 +87,9 @@ func (m migrator) request(ctx context.Context) error {
 	return errors.New("the API server does not support it")
 }
 
-// confirm checks the migrator's success, by patching each object that still has the resourceVersion
-// from before. Such an object usually needed no migration. But the migrator also skips an object if
-// a webhook denies the write with a status code that looks like a concurrent update or a deletion.
+// confirm verifies the migrator's success by patching each object whose resourceVersion has not
+// changed. Usually these objects needed no migration, but the migrator also skips an object if a
+// webhook denies the write with a status code that looks like a concurrent update or a deletion.
 func (m migrator) confirm(ctx context.Context, before map[types.UID]string) error {
 	err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(obj *metav1.PartialObjectMetadata) error {
 		if obj.ResourceVersion != before[obj.UID] {
@@ -115,7 +115,7 @@ func (m migrator) sendEmptyPatch(ctx context.Context, obj *metav1.PartialObjectM
 		return result.ResourceVersion != obj.ResourceVersion, nil
 	}
 
-	// A webhook can answer NotFound too, so only a read shows that the object is gone.
+	// A webhook can also return NotFound, so read the object to confirm that it is gone.
 	if apierrors.IsNotFound(err) {
 		if _, readErr := client.Get(ctx, obj.Name, metav1.GetOptions{}); apierrors.IsNotFound(readErr) {
 			return true, nil
@@ -167,7 +167,7 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 		case status.is("Failed"):
 			return fmt.Errorf("it failed: %s", status.message("Failed"))
 		case status.is("Running") && strings.Contains(status.message("Running"), "transient error"):
-			// The migrator would retry for ever, without naming the object that fails.
+			// The migrator would retry forever without naming the failing object.
 			return errors.New(status.message("Running"))
 		case status.ResourceVersion == "" && time.Since(start) > m.MigratorStart:
 			return fmt.Errorf("it has not started after %v", m.MigratorStart)
@@ -190,9 +190,9 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 	return fmt.Errorf("it has not finished after %v", m.Timeout/2)
 }
 
-// wake sends empty patches until one object has changed. The migrator waits until its cache has
-// seen a newer resourceVersion than the one at its start, which takes more than a minute if no
-// object changes.
+// wake unblocks the migrator by sending empty patches until an object changes. The migrator waits
+// for its cache to see a resourceVersion newer than the one it started with, which takes more than
+// a minute if nothing changes.
 func (m migrator) wake(ctx context.Context) error {
 	resource, errWritten := m.crd.resource(m.crd.storageVersion()), errors.New("written")
 	err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error {
@@ -211,8 +211,8 @@ func (m migrator) wake(ctx context.Context) error {
 // keepStoredVersions stops the migrator from editing status.storedVersions, and restores any
 // versions that it has already removed.
 //
-// The migrator of Kubernetes 1.37 removes the old versions even if it has failed. It does so only
-// while the CRD has the StorageMigrating condition, so removing that condition prevents it.
+// In Kubernetes 1.37, the migrator removes the old versions even when it fails. However, it does so
+// only while the CRD has the StorageMigrating condition, so removing the condition prevents this.
 func (m migrator) keepStoredVersions(ctx context.Context) error {
 	return m.editStatus(ctx, func(crd *definition) error {
 		crd.Status.Conditions = slices.DeleteFunc(crd.Status.Conditions, func(c map[string]any) bool {
@@ -235,7 +235,7 @@ func (m migrator) withdraw(ctx context.Context, requests dynamic.ResourceInterfa
 	defer cancel()
 
 	if err := requests.Delete(ctx, name, metav1.DeleteOptions{}); err != nil {
-		// A webhook can answer NotFound too, so only a read shows that the request is gone.
+		// A webhook can also return NotFound, so read the request to confirm that it is gone.
 		if _, readErr := requests.Get(ctx, name, metav1.GetOptions{}); !apierrors.IsNotFound(readErr) {
 			m.say("Warning: delete the StorageVersionMigration %s yourself: %v.", name, err)
 		}

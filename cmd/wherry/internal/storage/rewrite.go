@@ -26,8 +26,8 @@ const (
 	fieldManager = "wherry-migrate-storage"
 	pageSize     = 500
 
-	// mostFailures is the number of failed objects after which a pass gives up. If a webhook is
-	// down, each further object would wait for it too.
+	// mostFailures is the number of failed objects after which a pass gives up. Without a limit, every
+	// remaining object would have to wait for a webhook that is down.
 	mostFailures = 10
 )
 
@@ -53,9 +53,9 @@ type pass struct {
 	failures []string // a message for each object that could not be patched
 }
 
-// rewriteObjects patches each object of the CRD, so that the server stores it in the storage
-// version, and updates its managed fields to that version. If Kubernetes' migrator has already
-// stored the objects, it patches only those whose managed fields name an old version.
+// rewriteObjects patches each object of the CRD so that the server stores it in the storage
+// version, and updates its managed fields to match. If Kubernetes' migrator has already rewritten
+// the objects, it patches only those whose managed fields refer to an old version.
 func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) error {
 	edit := func(obj *metav1.PartialObjectMetadata) (changes, bool) {
 		if !slices.ContainsFunc(obj.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return m.crd.namesOld(e.APIVersion) }) {
@@ -76,9 +76,9 @@ func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) erro
 	}
 	err := m.eachObject(ctx, resource, patch)
 
-	// A single object that cannot be converted fails the whole list, and the error does not name
-	// it. Listing in the version in which it is stored needs no conversion of it, so try the other
-	// versions. The failed patch then reveals its name.
+	// A single unconvertible object fails the whole list, with an error that doesn't name it. To
+	// identify the object, list the other versions: it needs no conversion at the version in which it
+	// is stored, and its patch then fails with its name.
 	for _, version := range m.crd.servedVersions() {
 		if err != nil && len(p.failures) == 0 && version != resource.Version {
 			_ = m.eachObject(ctx, m.crd.resource(version), patch) // keep the original error
@@ -104,8 +104,8 @@ func (d *definition) moveManagedFields(entries []metav1.ManagedFieldsEntry) (res
 			e.APIVersion = d.storageAPIVersion()
 		}
 
-		// A manager has an entry for each version in which it has updated the object, so two
-		// entries can now collide.
+		// A manager has one entry for each version through which it updated the object, so two entries
+		// can now collide.
 		result = addEntry(result, e)
 	}
 	return result
@@ -120,7 +120,7 @@ func fieldSet(e metav1.ManagedFieldsEntry) *fieldpath.Set {
 	return set
 }
 
-// eachObject calls visit with the objects of a resource in all namespaces, page by page.
+// eachObject lists a resource across all namespaces, page by page, and calls visit for each object.
 func (m *migration) eachObject(
 	ctx context.Context, resource schema.GroupVersionResource, visit func(*metav1.PartialObjectMetadata) error,
 ) error {
@@ -128,8 +128,8 @@ func (m *migration) eachObject(
 	for {
 		page, err := m.metadata.Resource(resource).List(ctx, options)
 
-		// If the continue token has expired, the server offers one that continues from a newer
-		// state. That is safe, because anything written since is already in the storage version.
+		// If the continue token has expired, the server offers a new one that resumes from a newer state.
+		// Using it is safe, because anything written since is already in the storage version.
 		if status, ok := errors.AsType[*apierrors.StatusError](err); ok &&
 			apierrors.IsResourceExpired(err) && status.ErrStatus.Continue != "" {
 			options.Continue = status.ErrStatus.Continue
@@ -203,8 +203,8 @@ func (p *pass) patch(
 	return nil, nil
 }
 
-// outcome returns the result of a pass that ended with err. If any objects have failed, it returns
-// an error that lists them instead of err.
+// outcome returns the result of a pass that ended with err. If any objects failed, it returns an
+// error that lists them instead.
 func (p *pass) outcome(err error) error {
 	if len(p.failures) == 0 {
 		return err

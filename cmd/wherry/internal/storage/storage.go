@@ -4,11 +4,11 @@
 // Package storage migrates all objects of a CRD to the CRD's storage version, so that older
 // versions can be removed.
 //
-// If the cluster runs Kubernetes' storage version migrator, that does the work. Otherwise each
-// object gets an empty patch, which makes the API server store it again.
+// The work is delegated to Kubernetes' storage version migrator if the cluster runs it. Otherwise,
+// the package sends each object an empty patch, which makes the API server store it again.
 //
-// The managed fields of the objects and the owner references of their dependents also name a
-// version, and break when it is removed. Both are updated to the storage version too.
+// The objects' managed fields and their dependents' owner references also refer to a version, and
+// would break when it is removed, so both are updated to the storage version too.
 package storage
 
 import (
@@ -26,11 +26,10 @@ import (
 )
 
 const (
-	// requestLimit is the timeout of one request. It is longer than the API server waits for a
-	// webhook.
+	// requestLimit is the timeout for a single request. It exceeds the API server's webhook timeout.
 	requestLimit = time.Minute
 
-	// requestsPerSecond limits the load on the cluster, where each write also wakes the operator
+	// requestsPerSecond limits the load on the cluster, where each write also triggers the operator
 	// and its webhooks.
 	requestsPerSecond = 100
 
@@ -38,31 +37,31 @@ const (
 	progressPeriod = 5 * time.Second
 )
 
-// Options say what to migrate, and how long to wait.
+// Options specify what to migrate and how long to wait.
 type Options struct {
 	// CRD is the name of the CustomResourceDefinition.
 	CRD string
 	// Version, if set, is the storage version that the CRD must have.
 	Version string
-	// Timeout limits the whole migration. Kubernetes' migrator gets half of it.
+	// Timeout limits the whole migration. Kubernetes' migrator may use up to half of it.
 	Timeout time.Duration
 	// Settle is how long API servers may take to notice a storage version that was just deployed.
 	Settle time.Duration
-	// MigratorStart is how long Kubernetes' migrator may take to begin. A cluster may serve the
-	// migrator's API without running its controller.
+	// MigratorStart is how long to wait for Kubernetes' migrator to start. The limit is needed because
+	// a cluster may serve the migrator's API without running its controller.
 	MigratorStart time.Duration
 }
 
-// Result describes a complete migration.
+// Result describes a completed migration.
 type Result struct {
 	// Kind is the kind of the objects.
 	Kind string
-	// Old lists the versions that the CRD still has, but is phasing out: they were used for storage
-	// before, are deprecated, or are not served.
+	// Old lists the versions that the CRD still defines but is phasing out: those that were previously
+	// used for storage, are deprecated, or are not served.
 	Old []string
 }
 
-// A migration is one run for one CRD.
+// A migration holds the state of a single Migrate call.
 type migration struct {
 	Options
 	out       io.Writer
@@ -96,9 +95,9 @@ func Migrate(ctx context.Context, out io.Writer, config *rest.Config, o Options)
 	}, nil
 }
 
-// withCause returns the error to report for a failed run. If ctx has ended, its cause says more than
-// the error of the aborted request. But a list of failed objects stays, because more time would not
-// help those.
+// withCause returns the error to report for a failed run. If ctx is done, its cause is more
+// informative than the aborted request's error. A list of failed objects is kept, though, because a
+// longer timeout would not fix them.
 func withCause(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() == nil:
@@ -127,8 +126,7 @@ func (m *migration) connect(config *rest.Config) error {
 	return errors.Join(errs[:]...)
 }
 
-// run performs the steps of the migration. It reduces storedVersions last, once all else has
-// succeeded.
+// run performs the migration. It reduces storedVersions only after every other step has succeeded.
 func (m *migration) run(ctx context.Context) (err error) {
 	if m.crd, err = m.readDefinition(ctx); err != nil {
 		return err
@@ -145,8 +143,8 @@ func (m *migration) run(ctx context.Context) (err error) {
 	m.say("%s at %s: the storage version is %s, and storedVersions is [%s].",
 		m.CRD, m.host, version, strings.Join(m.crd.Status.StoredVersions, " "))
 
-	// Use Kubernetes' migrator only if storedVersions lists an old version. Otherwise the objects
-	// are still rewritten below, because a failed migrator may have removed that entry.
+	// Use Kubernetes' migrator only if storedVersions lists an old version. Even if it doesn't,
+	// rewrite the objects below, because a failed migrator may have removed that entry.
 	alreadyStored := false
 	if len(m.crd.Status.StoredVersions) > 1 {
 		if err := sleep(ctx, m.Settle); err != nil {
