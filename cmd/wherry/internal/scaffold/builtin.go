@@ -78,7 +78,7 @@ func builtinLike(name string) string {
 	return ""
 }
 
-// BuiltinKinds returns the kinds that AddController knows without a package.
+// BuiltinKinds returns the kinds that AddController accepts without a Package.
 func BuiltinKinds() (kinds []string) {
 	for _, k := range builtins() {
 		kinds = append(kinds, k.Kind)
@@ -86,8 +86,8 @@ func BuiltinKinds() (kinds []string) {
 	return kinds
 }
 
-// foreignGVK returns a GVK in the form of the PROJECT file, which splits the API group at its first
-// dot and calls the empty group "core".
+// foreignGVK returns a GVK as the PROJECT file represents it, with the API group split at its first
+// dot and the empty group named "core".
 func foreignGVK(group, version, kind string) resource.GVK {
 	first, domain, _ := strings.Cut(group, ".")
 	return resource.GVK{Group: cmp.Or(first, "core"), Domain: domain, Version: version, Kind: kind}

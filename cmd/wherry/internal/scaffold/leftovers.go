@@ -15,8 +15,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// checkDeclared returns an error if PROJECT lists a kind, but no version declares its Go type any
-// more. The error lists the leftovers that the user still has to remove.
+// checkDeclared returns an error if PROJECT lists a kind whose Go type is no longer declared in any
+// version. The error lists the leftovers that the user still has to remove.
 func checkDeclared(p *project.Project, kind resource.Resource) error {
 	declaresKind := func(file *gosource.File) bool { return slices.Contains(file.Declarations(), kind.Kind) }
 	leftovers := []string{"its entry in " + project.ConfigFile}
@@ -34,8 +34,8 @@ func checkDeclared(p *project.Project, kind resource.Resource) error {
 	return change.Refusal(title, leftovers)
 }
 
-// filesOf returns those of the files that wherry add writes for a version of a kind that still
-// exist.
+// filesOf returns the files that wherry add writes for a version of a kind, omitting those that no
+// longer exist.
 func filesOf(p *project.Project, v project.Values) []string {
 	patchName := v.Plural
 	if v.GroupFolder != "" {

@@ -24,7 +24,7 @@ import (
 
 var validNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// watchFlag defines the flag --watch-namespaces. New projects already have this code in
+// watchFlag defines the --watch-namespaces flag. New projects already have this code in
 // cmd/main.go, and addWatchFlag inserts it into older ones.
 var watchFlag = gosource.Snippet{
 	Imports: map[string]string{"strings": "strings", "cache": origin.Root + "/cache"},
@@ -37,9 +37,9 @@ var watchFlag = gosource.Snippet{
 })`,
 }
 
-// AddNamespaces writes the overlay config/namespaces, which installs the operator for the given
-// namespaces with Roles instead of ClusterRoles. It replaces any earlier overlay, and adds the flag
-// --watch-namespaces to an operator that lacks it.
+// AddNamespaces writes the config/namespaces overlay, which installs the operator for the given
+// namespaces with Roles instead of ClusterRoles. It replaces any existing overlay, and adds the
+// --watch-namespaces flag if the operator lacks it.
 type AddNamespaces struct{ Names []string }
 
 // Apply implements change.Verb.
@@ -158,7 +158,7 @@ func checkNamespaces(names []string) error {
 }
 
 // checkNamespaced returns an error if one of the project's controllers is known to watch a
-// cluster-scoped kind. The scope of another module's kind is unknown, so such a kind passes.
+// cluster-scoped kind. Kinds from other modules always pass, because their scope is unknown.
 func checkNamespaced(config *project.Config) error {
 	for _, r := range config.Entries() {
 		k, isBuiltin := builtin(r.Kind)
@@ -189,8 +189,8 @@ func ownNamespace(p *project.Project) (string, error) {
 	return file.Field("namespace"), nil
 }
 
-// addWatchFlag defines the flag --watch-namespaces in cmd/main.go, unless any Go file already has
-// the flag's name as a string.
+// addWatchFlag defines the --watch-namespaces flag in cmd/main.go, unless the flag's name already
+// appears as a string in any Go file.
 func addWatchFlag(p *project.Project) error {
 	files, err := p.GoFiles()
 	if err != nil {

@@ -28,8 +28,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// probeFolder is the directory in which the go command sees the probe's source. It exists only in
-// an -overlay file, so nothing is written into the project.
+// probeFolder is the virtual directory that holds the probe's source. It exists only in an -overlay
+// file, so nothing is written into the project.
 const probeFolder = "./internal/wherryprobe"
 
 // A probe builds and runs a small program, templates/probe.go.txt, that imports a package and
@@ -44,8 +44,8 @@ type probe struct {
 
 	// workspace is the project's workspace, whether or not pkg comes from it.
 	workspace tool.Workspace
-	// fromWorkspace is set if pkg belongs to a module of that workspace. go.mod and go.sum then
-	// need no change.
+	// fromWorkspace is set if pkg belongs to a module in that workspace, in which case go.mod and
+	// go.sum need no change.
 	fromWorkspace bool
 }
 
@@ -166,8 +166,8 @@ func (p probe) goInModule(ctx context.Context, verb []string, args ...string) (s
 // overlayFlag returns the flag that makes the go command see the probe's source in probeFolder.
 func (p probe) overlayFlag() string { return "-overlay=" + filepath.Join(p.tempDir, "overlay.json") }
 
-// withoutCommandLine drops the first line from an error of the go command, unless that is all there
-// is. It is the command line, which is full of temporary paths.
+// withoutCommandLine strips the first line from a go command's error, unless it is the only line.
+// That line repeats the command, which is cluttered with temporary paths.
 func withoutCommandLine(err error) error {
 	_, stderr, _ := strings.Cut(err.Error(), "\n")
 	return errors.New(cmp.Or(stderr, err.Error()))
@@ -180,8 +180,8 @@ func (p probe) download(ctx context.Context) (string, error) {
 		return "a module of " + p.workspace.File, nil
 	}
 
-	// Run go get only for an explicit version. Without one, it would upgrade a module that the
-	// project already requires.
+	// Run go get only for an explicit version. Otherwise, it would upgrade a module that the project
+	// already requires.
 	if p.hasVersion {
 		_, err := p.goInModule(ctx, []string{"get"}, p.query)
 		if err != nil {
@@ -189,7 +189,7 @@ func (p probe) download(ctx context.Context) (string, error) {
 		}
 	}
 
-	// Add the missing requirements. In a workspace, use go list for that, because go mod tidy would
+	// Add the missing requirements. In a workspace, use go list instead of go mod tidy, which would
 	// look for the workspace's other modules on the network.
 	verb, args := []string{"mod", "tidy"}, []string(nil)
 	if p.workspace.InUse {

@@ -45,12 +45,12 @@ var plainBase string
 // gzip and encoded in base64. The inner archive has Release as its comment, the files of Base under
 // base/, and the files of Previous under previous/.
 type Record struct {
-	// Release is the release of Wherry that wrote the record. If it is empty, Write uses the
-	// release of this command.
+	// Release is the Wherry release that wrote the record. Write defaults it to this command's
+	// release.
 	Release string
 	// Base is the scaffold that the project received most recently.
 	Base Base
-	// Previous is the scaffold before that, if it is known. The difference between the two is what
+	// Previous is the scaffold that preceded Base, if known. The difference between the two is what
 	// the last merge offered.
 	Previous Base
 }
@@ -118,10 +118,10 @@ func unpack(packed []byte) (Record, error) {
 // restorePlain rebuilds the Record that PlainRelease wrote, from that release's template and the
 // names in the record's PROJECT file.
 //
-// The other files in a plain-text record cannot be trusted, because a search and replace across the
-// project changes them too. If the user has raised the memory limit that way, a merge would mistake
-// the new limit for the old scaffold's, and revert it. The git history is no help, because the edit
-// may be older than the record's first commit.
+// The other files in a plain-text record cannot be trusted, because a project-wide search and
+// replace changes them too. For example, if the user raised the memory limit that way, a merge
+// would mistake the new limit for the old scaffold's and revert it. The git history is no help,
+// because the edit may predate the record's first commit.
 //
 // Edited names in PROJECT do no harm, because the new scaffold is written with the same names.
 func restorePlain(configFile []byte) (Record, error) {

@@ -16,8 +16,8 @@ import (
 
 // surroundings describes the git repository and the Go workspace that enclose a new project.
 type surroundings struct {
-	// repository describes the enclosing git repository for a message, or is empty if the project
-	// needs one of its own.
+	// repository describes the enclosing git repository, for use in messages. It is empty if the
+	// project needs its own repository.
 	repository string
 	// ignored lists the files that the project needs, but that the enclosing repository ignores.
 	ignored []string
@@ -36,9 +36,9 @@ func findSurroundings(ctx context.Context, dir string) surroundings {
 	return found
 }
 
-// outerRepository describes the git repository that contains dir, or returns "" if there is none. A
-// repository does not count if it ignores the project, or if its root is the home directory, where
-// it is presumably for dotfiles.
+// outerRepository describes the git repository that contains dir, or returns "" if there is none.
+// It disregards a repository that ignores the project, and one rooted at the home directory, which
+// presumably holds dotfiles.
 func outerRepository(ctx context.Context, dir string) string {
 	root, err := tool.Run(ctx, dir, "git", "rev-parse", "--show-toplevel")
 	if err != nil && strings.Contains(err.Error(), "safe.directory") {
@@ -58,26 +58,25 @@ func outerRepository(ctx context.Context, dir string) string {
 	return "the git repository " + root
 }
 
-// neededFiles returns git's pathspecs for the files that a clone of a new project needs: those of
-// the draft, and the output of go mod tidy and make generate. Others, such as an editor's, may
-// appear in the directory while the command runs.
+// neededFiles returns git pathspecs for the files that a clone of a new project needs: the draft's
+// files and the output of go mod tidy and make generate. They are listed explicitly because
+// unrelated files, such as an editor's, may appear while the command runs.
 func neededFiles(files *draft.Draft) []string {
 	written := slices.DeleteFunc(files.Written(), func(name string) bool { return name == "AGENTS.md" })
 	return append(written, "go.sum", "api/*/zz_generated.deepcopy.go", "config/crd/bases/*.yaml",
 		"config/rbac/role.yaml", "config/webhook/manifests.yaml")
 }
 
-// ignoredFiles returns those of the needed files in dir that git ignores, for example because the
-// user's global rules list "make".
+// ignoredFiles returns the needed files in dir that git ignores, for example because the user's
+// global rules list "make".
 func ignoredFiles(ctx context.Context, dir string, needed []string) []string {
-	// This fails in the repository of another user, where git cannot be asked.
+	// Ignore the error: git refuses to run in a repository owned by another user.
 	args := append([]string{"ls-files", "--others", "--ignored", "--exclude-standard", "--"}, needed...)
 	names, _ := tool.Run(ctx, dir, "git", args...)
 	return strings.Fields(names) // the scaffold's file names have no spaces
 }
 
-// notes returns paragraphs for the user about the repository and the workspace of the project in
-// dir, where they apply.
+// notes returns any messages for the user about the repository and workspace that enclose dir.
 func (s surroundings) notes(dir string) string {
 	notes := ""
 	if s.repository != "" {

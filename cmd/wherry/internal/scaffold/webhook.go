@@ -23,8 +23,8 @@ import (
 // all versions of the kind.
 type AddWebhook struct {
 	Kind string
-	// Group chooses among kinds of the same name. If both Group and Package are empty, the
-	// project's own kind is preferred.
+	// Group disambiguates kinds with the same name. If both Group and Package are empty, the project's
+	// own kind is preferred.
 	Group string
 
 	// The remaining fields describe a kind of another module, as in AddController.
@@ -102,8 +102,8 @@ func ServeWebhooks(p *project.Project, v project.Values) (advice string, err err
 		return "", err
 	}
 
-	// With only the Roles of config/namespaces, the operator cannot publish its own CA. So base
-	// that overlay on config/cert-manager.
+	// The Roles in config/namespaces don't allow the operator to publish its own CA, so base that
+	// overlay on config/cert-manager.
 	return certManagerAdvice(p, defaultConfig.Field("namespace")),
 		p.EditKustomization(project.NamespacesConfig, func(k yamlsource.Kustomization) error {
 			return k.Replace("../default", "../cert-manager")

@@ -63,8 +63,8 @@ func reachesPlatform(marker gosource.Marker, ownResources []resource.Resource) b
 			return r.Plural == plural && slices.Equal(marker.Values("groups"), []string{r.QualifiedGroup()})
 		})
 
-		// Assume that a third-party kind is namespaced, because the marker does not give its scope.
-		// Namespaces count too, because a namespaceSelector is matched against their own labels.
+		// Assume that a third-party kind is namespaced, because the marker does not give its scope. The
+		// selector also applies to Namespace objects, where it matches their own labels.
 		k, isBuiltin := builtin(builtinLike(plural))
 		selectorApplies := !isBuiltin || k.namespaced || k.Kind == "Namespace"
 		return !isOwn && selectorApplies

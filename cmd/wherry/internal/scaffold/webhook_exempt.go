@@ -14,10 +14,10 @@ import (
 // keepExempt makes sure that the operator's namespace stays exempt from its webhooks when an
 // overlay or the user changes that namespace.
 //
-// The webhook markers contain the namespace's current name. keepExempt tells kustomize to treat
-// that name as a reference to the Namespace object, so that both are renamed together. The markers
-// do not use the usual placeholder, "system", because it would silently remain if an overlay
-// deleted the Namespace or included a second operator.
+// The webhook markers contain the namespace's current name, so keepExempt tells kustomize to treat
+// that name as a reference to the Namespace object and rename both together. The markers avoid the
+// usual placeholder, "system", because it would silently go unreplaced if an overlay deleted the
+// Namespace or included a second operator.
 func keepExempt(p *project.Project, v project.Values) error {
 	if len(v.Webhook.Exempt) == 0 {
 		return nil
@@ -40,8 +40,8 @@ func keepExempt(p *project.Project, v project.Values) error {
 	return keepSelectors(p)
 }
 
-// keepSelectors upgrades a config/namespaces overlay that an earlier release wrote. Such an overlay
-// replaces each webhook's whole namespaceSelector, which would remove the exemption.
+// keepSelectors upgrades a config/namespaces overlay from an earlier release. The old overlay
+// replaces each webhook's entire namespaceSelector, which would remove the exemption.
 func keepSelectors(p *project.Project) error {
 	name, exists := p.Kustomization(project.NamespacesConfig)
 	if !exists {

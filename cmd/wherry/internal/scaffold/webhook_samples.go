@@ -12,9 +12,9 @@ const (
 	sampleBinding    = "roleRef: {kind: ClusterRole, name: view}"
 )
 
-// builtinSamples maps each built-in kind to a minimal valid object in YAML, for the generated test
-// of its webhooks. The kinds of certificates.k8s.io are missing because their objects need a
-// signature, and those of admissionregistration.k8s.io because they cannot have webhooks.
+// builtinSamples maps each built-in kind to a minimal valid object in YAML, for use in the
+// generated webhook test. It omits the certificates.k8s.io kinds, whose objects require a
+// signature, and the admissionregistration.k8s.io kinds, which cannot have webhooks.
 var builtinSamples = map[string]string{
 	// These kinds are valid with only a name.
 	"ConfigMap": "{}", "CSIDriver": "{}", "CSINode": "{}", "ClusterRole": "{}", "DeviceClass": "{}", "Endpoints": "{}", "Event": "{}",
