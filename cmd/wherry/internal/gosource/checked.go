@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// repeatingChecked handles a call of ref whose error is checked. It returns an edit that inserts a
-// call of otherFunc, with the same check, before that call. It recognizes two forms:
+// repeatingChecked handles a call to ref whose error is checked. It returns an edit that inserts a
+// call to otherFunc, with the same check, before the original. It recognizes two forms:
 //
 //	Expect(pkg.F(x)).To(Succeed()) // Gomega
 //
@@ -30,7 +30,7 @@ func (f *File) repeatingChecked(ref Reference, otherFunc string) (edit, bool) {
 	newLine := "\n" + f.indent(statement)
 	newStatement := strings.Replace(f.source(statement), f.source(ref.selector), otherFunc, 1)
 
-	// The stack ends with the call, and the node before that uses the call's result.
+	// The stack ends with the call, so the node before it is what consumes the call's result.
 	resultUser := ref.stack[len(ref.stack)-2]
 	if isGomegaAssertion(statement, resultUser) {
 		return f.inserting(statement.Pos(), newStatement+newLine), true
@@ -46,8 +46,8 @@ func (f *File) repeatingChecked(ref Reference, otherFunc string) (edit, bool) {
 		return edit{}, false
 	}
 
-	// The new statement comes first and keeps any :=, so the original call becomes a plain
-	// assignment. The original check stays behind it.
+	// The new statement comes first and keeps any :=, so the original call becomes a plain assignment,
+	// still followed by its check.
 	originalCall := variable + " = " + f.source(call)
 	lines := []string{newStatement, f.source(check), originalCall}
 	return f.replacing(statement, strings.Join(lines, newLine)), true
@@ -62,8 +62,9 @@ func (r Reference) call() *ast.CallExpr {
 	return call
 }
 
-// statementInBlock returns the innermost statement around the reference, and the block that has it
-// in its list. Both are nil if there is no such block, as in a case clause or outside a function.
+// statementInBlock returns the innermost statement around the reference, and the block that
+// directly contains it. Both are nil if there is no such block, as in a case clause or outside a
+// function.
 func (r Reference) statementInBlock() (ast.Stmt, *ast.BlockStmt) {
 	statement, isStatement := statementOf(r.stack).(ast.Stmt)
 	if !isStatement {
@@ -87,8 +88,8 @@ func statementAfter(statement ast.Stmt, block *ast.BlockStmt) ast.Stmt {
 	return block.List[next]
 }
 
-// isGomegaAssertion reports whether node is a call of Expect, and statement, which contains node,
-// is only an expression.
+// isGomegaAssertion reports whether node is a call to Expect and statement, which contains node, is
+// an expression statement.
 func isGomegaAssertion(statement ast.Stmt, node ast.Node) bool {
 	_, isExpression := statement.(*ast.ExprStmt)
 	call, isCall := node.(*ast.CallExpr)

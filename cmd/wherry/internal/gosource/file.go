@@ -3,9 +3,9 @@
 
 // Package gosource reads and edits hand-written Go code.
 //
-// An edit locates its target in the syntax tree and replaces only that range of the text, so
-// comments stay where they are. The file is then parsed again. Imported packages are not loaded, so
-// nothing here needs the go command or code that compiles.
+// An edit locates its target in the syntax tree, replaces only that range of the text so that
+// comments stay in place, and reparses the file. Imported packages are never loaded, so the package
+// works without the go command, and on code that does not compile.
 package gosource
 
 import (
@@ -66,12 +66,12 @@ func (f *File) parse(text []byte) error {
 // resolve type-checks the files of one package, fills info, and returns the package scope.
 func resolve(positions *token.FileSet, info *types.Info, files ...*ast.File) *types.Scope {
 	pkg := types.NewPackage(files[0].Name.Name, files[0].Name.Name)
-	// Without an importer, every import is an error. The Error function makes the checker continue.
+	// There is no importer, so every import fails. Setting Error keeps the checker going.
 	_ = types.NewChecker(&types.Config{Error: func(error) {}}, positions, pkg, info).Files(files)
 	return pkg.Scope()
 }
 
-// Bytes returns the text with all edits. It applies gofmt only if the original text was formatted.
+// Bytes returns the edited text. It applies gofmt only if the original text was formatted.
 func (f *File) Bytes() []byte {
 	if !f.formatted {
 		return f.text
@@ -86,8 +86,8 @@ type edit struct {
 	text       string
 }
 
-// apply applies edits, which must not overlap, and parses the file again. That invalidates all
-// syntax nodes obtained earlier.
+// apply applies edits, which must not overlap, and reparses the file, invalidating all syntax nodes
+// obtained earlier.
 func (f *File) apply(edits ...edit) error {
 	// Work from the end of the file, so that the offsets of the remaining edits stay valid.
 	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Compare(b.start, a.start) })
@@ -137,8 +137,8 @@ func (f *File) indent(node ast.Node) string {
 	return before[:len(before)-len(strings.TrimLeft(before, " \t"))]
 }
 
-// removing returns an edit that removes node, with a semicolon that follows it. If node is alone on
-// its lines, apart from a trailing comment, the edit removes those lines entirely.
+// removing returns an edit that removes node and any semicolon after it. If node is alone on its
+// lines, apart from a trailing comment, the edit removes those lines entirely.
 func (f *File) removing(node ast.Node) edit {
 	e := f.replacing(node, "")
 	before, after := f.around(node)
@@ -224,8 +224,8 @@ func statementOf(stack []ast.Node) ast.Node {
 	return nil
 }
 
-// ReplaceFileName replaces oldName with newName in each string literal that is either that file
-// name or a path that ends in it.
+// ReplaceFileName replaces oldName with newName in every string literal that is either oldName or a
+// path ending in it.
 func (f *File) ReplaceFileName(oldName, newName string) error {
 	var edits []edit
 	for _, text := range f.Texts() {
@@ -262,7 +262,7 @@ type scanned struct {
 	text   string
 }
 
-// scan splits code into tokens, and skips comments.
+// scan splits code into tokens, skipping comments.
 func scan(code string) (tokens []scanned) {
 	var s scanner.Scanner
 	file := token.NewFileSet().AddFile("", -1, len(code))

@@ -40,9 +40,9 @@ func (f *File) importNames(pkg string) (names []string) {
 // ImportName returns the name under which the file imports a package, or "".
 func (f *File) ImportName(pkg string) string { return append(f.importNames(pkg), "")[0] }
 
-// ChooseImportName returns the name under which the file should refer to pkg. If the file already
-// imports pkg, that is the existing name. Otherwise it is the first of names that the file does not
-// use. If all are taken, the last one is prefixed with "other" until it is free.
+// ChooseImportName returns the name by which the file should refer to pkg: the existing name if the
+// file already imports pkg, or else the first of names that is unused in the file. If all are
+// taken, it prefixes the last one with "other" until the name is free.
 func (f *File) ChooseImportName(pkg string, names ...string) string {
 	if name := f.ImportName(pkg); name != "" {
 		return name
@@ -67,7 +67,8 @@ func (f *File) ChooseImportName(pkg string, names ...string) string {
 }
 
 // addImport imports pkg under name, unless the file already imports it. The new import goes above
-// the most similar one. If none is similar, the comment +kubebuilder:scaffold:imports is preferred.
+// the most similar existing import or, if none is similar, preferably at the
+// +kubebuilder:scaffold:imports marker.
 func (f *File) addImport(name, pkg string) error {
 	if f.ImportName(pkg) != "" {
 		return nil
@@ -98,8 +99,8 @@ func (f *File) addImport(name, pkg string) error {
 	}
 }
 
-// similarity returns the number of leading path elements that two import paths share. Two packages
-// of the standard library that share none score 2, so that they still count as similar.
+// similarity returns the number of leading elements that two import paths share. Two standard
+// library packages with nothing in common score 2, so that they still count as similar.
 func similarity(a, b string) int {
 	x, y := strings.Split(a, "/"), strings.Split(b, "/")
 	n := 0
@@ -187,7 +188,7 @@ type Move struct {
 	As       string // the name of To in the file
 }
 
-// Redirect points those references to m.From for which shouldMove returns true at m.To instead. It
+// Redirect rewrites each reference to m.From for which shouldMove returns true to refer to m.To. It
 // keeps the old import only if it is still used.
 func (f *File) Redirect(m Move, shouldMove func(Reference) bool) error {
 	var edits []edit
@@ -199,7 +200,7 @@ func (f *File) Redirect(m Move, shouldMove func(Reference) bool) error {
 	return f.applyMove(m, edits)
 }
 
-// Repeat adds a use of m.To's function next to each use of m.From's function of the same name. It
+// Repeat duplicates each use of the named function in m.From, with the copy using m.To instead. It
 // handles a function that is passed in a list or called in a statement, and skips other uses.
 func (f *File) Repeat(m Move, function string) error {
 	var edits []edit
@@ -256,7 +257,7 @@ func (f *File) RemoveCalls(pkg, function string) error {
 }
 
 // Beside returns the values of the string literals in the innermost call that contains the
-// reference. If its statement has no such call, it returns those of the whole statement.
+// reference, or in the whole statement if the reference is not inside a call.
 func (r Reference) Beside() (values []string) {
 	container := statementOf(r.stack)
 	for _, node := range r.stack[slices.Index(r.stack, container):] {
@@ -326,8 +327,8 @@ func countCalls(root ast.Node) (n int) {
 	return n
 }
 
-// Qualify turns the unqualified identifiers at uses into references to pkg. It imports pkg, under
-// name if that is free. All uses must be in this file.
+// Qualify turns the unqualified identifiers at uses into references to pkg, which it imports under
+// name if that name is free. All uses must be in this file.
 func (f *File) Qualify(uses []Use, name, pkg string) error {
 	if len(uses) == 0 {
 		return nil

@@ -28,8 +28,8 @@ type Snippet struct {
 	PackageNames map[string]string
 }
 
-// A role describes how to recognize the variable that a placeholder stands for, by the way in which
-// the program uses it.
+// A role describes how to recognize the variable that a placeholder stands for, based on how the
+// program uses it.
 type role struct {
 	description string   // for error messages
 	passedTo    []string // name suffixes of functions that take the variable as first argument
@@ -75,8 +75,8 @@ func (s Snippet) InsertAtMarker(f *File, name string) error {
 	return s.insert(f, marker)
 }
 
-// InsertBeforeCall inserts the snippet before the first statement that consists of a call of the
-// named method.
+// InsertBeforeCall inserts the snippet before the first statement that is just a call to the named
+// method.
 func (s Snippet) InsertBeforeCall(f *File, method string) error {
 	for node := range ast.Preorder(f.syntax) {
 		statement, ok := node.(*ast.ExprStmt)
@@ -118,7 +118,7 @@ func (s Snippet) insert(f *File, anchor ast.Node) error {
 		code = code[:t.offset] + name + code[t.offset+len(t.text):]
 	}
 
-	// Go code is inserted as a whole or not at all, but markers are inserted one by one.
+	// Insert Go code as a unit, but decide separately for each marker.
 	if onlyComments := len(words(code)) == 0; onlyComments {
 		code = withoutPresentMarkers(f, code)
 		if code == "" {
@@ -165,7 +165,7 @@ func freeNames(code string) (names []scanned) {
 
 // containsCode reports whether the declaration around anchor already contains the tokens of code.
 func containsCode(f *File, anchor ast.Node, code string) bool {
-	// The spaces keep the first and the last token from matching a part of a longer one.
+	// Pad with spaces so that the first and last tokens cannot match part of a longer token.
 	wanted := " " + strings.Join(words(code), " ") + " "
 	for _, declaration := range f.syntax.Decls {
 		existing := strings.Join(words(f.source(declaration)), " ") + " "
@@ -176,7 +176,7 @@ func containsCode(f *File, anchor ast.Node, code string) bool {
 	return false
 }
 
-// withoutPresentMarkers returns the lines of comments, except for the markers that f already has.
+// withoutPresentMarkers returns comments without the marker lines that f already contains.
 func withoutPresentMarkers(f *File, comments string) string {
 	newLines := ""
 	for line := range strings.Lines(comments) {
@@ -215,11 +215,11 @@ func returnsOnlyError(function ast.Node) bool {
 	return results.NumFields() == 1 && lastName(results.List[0].Type) == "error"
 }
 
-// find returns the expression that has the role at pos, which is inside function.
+// find returns the expression that plays the role at pos, which is inside function.
 //
-// A variable that is named like the placeholder wins. Otherwise find looks for candidates in the
-// function and, if it has none, in the whole file. It reports false unless there is exactly one,
-// because a guess could compile and still be wrong.
+// A variable with the placeholder's name always wins. Otherwise, find looks for candidates in the
+// function, falling back to the whole file. It reports false unless there is exactly one, because a
+// wrong guess could still compile.
 func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string) (expression string, ok bool) {
 	if function == nil {
 		return "", false
@@ -243,8 +243,8 @@ func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string
 	}
 }
 
-// candidatesIn returns the distinct expressions that have the role anywhere in tree, and whose
-// variable has the same meaning at pos.
+// candidatesIn returns the distinct expressions that play the role anywhere in tree, and whose
+// variable name resolves to the same object at pos.
 func (r role) candidatesIn(f *File, tree ast.Node, pos token.Pos) (candidates []string) {
 	for node := range ast.Preorder(tree) {
 		candidate := r.candidate(node)

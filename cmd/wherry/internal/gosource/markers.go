@@ -122,8 +122,8 @@ func (f *File) Unmark(typeName, marker string) error {
 	return f.apply(edits...)
 }
 
-// IsPackageMarked reports whether the file has a kubebuilder marker that applies to its package:
-// one that is neither inside a declaration nor in the doc comment of a type.
+// IsPackageMarked reports whether the file has the named kubebuilder marker at package level,
+// meaning neither inside a declaration nor in a type's doc comment.
 func (f *File) IsPackageMarked(marker string) bool {
 	return slices.ContainsFunc(f.comments(), func(comment *ast.Comment) bool {
 		return isMarker(comment, marker) && !f.belongsToDeclaration(comment)

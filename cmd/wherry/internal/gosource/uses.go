@@ -11,7 +11,7 @@ import (
 	"go/types"
 )
 
-// A Use is an occurrence of an identifier that another file of the same package declares.
+// A Use is an occurrence of an identifier that is declared in another file of the same package.
 type Use struct {
 	Name       string
 	File       string
@@ -27,7 +27,7 @@ func (u Use) String() string { return fmt.Sprintf("%s:%d: %s", u.File, u.Line, u
 
 // Uses returns every Use among files, which must belong to one directory. The order is unspecified.
 func Uses(files []*File) (uses []Use) {
-	// Parse the files again, because the type checker needs them in one FileSet. That cannot fail.
+	// Reparse the files, which cannot fail, because the type checker needs them in one FileSet.
 	positions := token.NewFileSet()
 	byPackage := map[string][]*ast.File{} // a directory may also have an external test package
 	for _, f := range files {

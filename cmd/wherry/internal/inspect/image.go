@@ -31,15 +31,15 @@ var (
 	copiesGoMod = regexp.MustCompile(`^\s*(?i:COPY|ADD)\s.*\bgo\.(mod\b|\*)`)
 	// startsStage matches FROM. The groups are the image or earlier stage, and the new stage's name.
 	startsStage = regexp.MustCompile(`^\s*(?i:FROM)\s+(?:--\S+\s+)*(\S+)(?:\s+(?i:AS)\s+(\S+))?`)
-	// createsModule matches go mod init, unless it is in a comment. The group is the text before it.
+	// createsModule matches go mod init outside a comment, and captures the text before it.
 	createsModule = regexp.MustCompile(`^([^#]*?)\bgo mod init\b`)
 	// changesDirectory matches WORKDIR and cd. The group is the directory.
 	changesDirectory = regexp.MustCompile(`(?:^(?i:WORKDIR)|\bcd)\s+"?([^\s";&]+)`)
 )
 
-// checkDockerfile inspects a Dockerfile of a project that uses a local checkout of Wherry. The
-// build container cannot see that checkout, so checkDockerfile adds a finding for each change that
-// is needed to build from a vendor directory instead.
+// checkDockerfile inspects a Dockerfile in a project that uses a local checkout of Wherry. The
+// build container cannot see the checkout, so it adds a finding for each change needed to build
+// from a vendor directory instead.
 func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	var edits []string
 	firstGoPlace, vendorCopied := "", false
@@ -67,8 +67,8 @@ func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	}
 
 	if _, err := fs.Stat(files, "vendor/modules.txt"); err != nil {
-		// The advice is to delete vendor again because, while it exists, envtest cannot find the
-		// source of the API server in the checkout.
+		// Advise deleting vendor afterwards, because while it exists, envtest cannot find the API
+		// server's source in the checkout.
 		in.Findings = append(in.Findings,
 			firstGoPlace+": the container build cannot access the Wherry checkout. Run `go mod vendor` before each image build, "+
 				"and delete vendor afterwards")
@@ -114,10 +114,9 @@ func (s buildStage) runsInOtherModule(instruction string) bool {
 	return strings.HasPrefix(s.directoryAfter(beforeGoCommand)+"/", prefix)
 }
 
-// ownInstructions is like instructions, but leaves out those that work on another module than the
-// project's. Such a module begins with go mod init, and covers the directory in which that has run.
-// It lasts until a go.mod is copied, or else for the rest of the stage and in the stages that are
-// based on it.
+// ownInstructions is like instructions, but skips those that operate on a module other than the
+// project's. Such a module covers the directory in which go mod init ran. It lasts through the rest
+// of the stage and any stages based on it, or until a go.mod is copied in.
 func ownInstructions(name string, text []byte) iter.Seq2[string, string] {
 	return func(yield func(place, instruction string) bool) {
 		stage := &buildStage{}

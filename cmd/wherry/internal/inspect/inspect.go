@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package inspect reads a project's Go files, scripts and Dockerfiles, and lists the lines that the
-// user has to change to build it with Wherry. It changes no file, and runs no program.
+// user has to change to build it with Wherry. It never modifies files or runs programs.
 package inspect
 
 import (
@@ -22,7 +22,7 @@ import (
 )
 
 // An Inspection holds what can be learned by reading a project's files. It complements the
-// compiler, which does not get past the first packages with errors.
+// compiler, which stops at the first packages with errors.
 //
 // A place is a string of the form "file:line". Most edits and findings begin with one.
 type Inspection struct {
@@ -43,8 +43,7 @@ type toolchain struct{ place, minor string }
 
 // Patterns for the lines of Makefiles, scripts, CI workflows and Dockerfiles.
 var (
-	// setsAssets matches a mention of KUBEBUILDER_ASSETS, or a call of setup-envtest that prints
-	// it.
+	// setsAssets matches a mention of KUBEBUILDER_ASSETS, or a setup-envtest call that prints it.
 	setsAssets = regexp.MustCompile(`KUBEBUILDER_ASSETS|(?i:envtest).* (-p|--print)[ =]env\b`)
 	// choosesGo matches "golang:1.25", "go-version: 1.25" and the like. The group is the version.
 	choosesGo = regexp.MustCompile(`(?i)\b(?:golang:|go(?:lang)?[-_]version\s*[:?=]+[\s"'\[]*)(1\.\d+)`)
@@ -53,9 +52,9 @@ var (
 // stockServer is the advice for a project that points envtest at stock Kubernetes binaries.
 const stockServer = "tests keep using kube-apiserver and etcd from that directory, if they exist. Otherwise they start Wherry's API server"
 
-// Project reads the Go files, scripts and Dockerfiles below dir. fromCheckout says that the project
-// is to use a local checkout of Wherry, for which Dockerfiles need changes. A file that cannot be
-// read results in a finding, not in an error.
+// Project reads the Go files, scripts and Dockerfiles below dir. Set fromCheckout if the project
+// will use a local checkout of Wherry, which requires changes to its Dockerfiles. An unreadable
+// file is reported as a finding, not as an error.
 func Project(dir string, fromCheckout bool) (*Inspection, error) {
 	in, files := &Inspection{Imports: map[string][]string{}}, os.DirFS(dir)
 	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
@@ -97,8 +96,8 @@ func Project(dir string, fromCheckout bool) (*Inspection, error) {
 		return nil
 	})
 
-	// If any file imports the adapter for resource locks, drop the advice to use it. The lock may
-	// be wrapped far from where the option is set, and the compiler rejects one that is not.
+	// If any file imports the resource lock adapter, drop the advice to use it. The lock may be
+	// wrapped far from where the option is set, and the compiler rejects an unwrapped lock anyway.
 	if in.wrapsLock {
 		in.Findings = slices.DeleteFunc(in.Findings, func(finding string) bool {
 			return strings.HasSuffix(finding, lockAdvice)
@@ -165,8 +164,8 @@ func (in *Inspection) addToolchains(name string, text []byte) {
 	}
 }
 
-// OldToolchains returns a finding for each place that selects an older Go than mod requires. That
-// matters because the official Go images do not download a newer toolchain.
+// OldToolchains returns a finding for each place that selects an older Go than mod requires,
+// because the official Go images do not download a newer toolchain.
 func (in *Inspection) OldToolchains(mod *modfile.File) (found []string) {
 	for _, t := range in.toolchains {
 		if mod.Go != nil && version.Compare("go"+t.minor, version.Lang("go"+mod.Go.Version)) < 0 {
@@ -176,11 +175,11 @@ func (in *Inspection) OldToolchains(mod *modfile.File) (found []string) {
 	return found
 }
 
-// readsReplacement reports whether a script line looks up the version of controller-runtime in a
-// way that sees the replace directive, and so would get Wherry's version.
+// readsReplacement reports whether a script line looks up the controller-runtime version in a way
+// that follows the replace directive, and so would find Wherry's version instead.
 //
-// Searching go.mod does that, and so does kubebuilder's gomodver, which prefers the replacement. go
-// list -m is safe only if it prints .Version and not .Replace.
+// This is true of searching go.mod, and of kubebuilder's gomodver, which prefers the replacement.
+// go list -m is safe only if it prints .Version and not .Replace.
 func readsReplacement(line string) bool {
 	has := func(part string) bool { return strings.Contains(line, part) }
 	if !has("/controller-runtime") {

@@ -18,9 +18,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// withoutEffect lists package variables of controller-runtime that can be assigned to, but whose
-// new value Wherry ignores. Each maps to what the user should do instead. See compat/README.md for
-// all differences.
+// withoutEffect lists the controller-runtime package variables whose reassignment Wherry ignores,
+// each with what the user should do instead. See compat/README.md for all differences.
 var withoutEffect = map[string]string{
 	"log.Log":      "call log.SetLogger",
 	"healthz.Ping": "pass your own checker to AddHealthzCheck",
@@ -28,7 +27,7 @@ var withoutEffect = map[string]string{
 	"client.Merge": "pass your own patch to Patch",
 }
 
-// lockAdapter is the package that converts a resource lock of client-go.
+// lockAdapter is the package that adapts a client-go resource lock.
 const lockAdapter = origin.Root + "/manager/leaderelection/resourcelock"
 
 const lockAdvice = "wrap a client-go lock with " + lockAdapter + ".New"
@@ -85,8 +84,8 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 		return
 	}
 
-	// Check each node after its children, so that the calls in a chain such as a().b().c() are seen
-	// in the order in which they are written. ast.Inspect passes nil when it leaves a node.
+	// Visit nodes in postorder, so that the calls in a chain such as a().b().c() are seen in source
+	// order. ast.Inspect passes nil when it leaves a node.
 	var parents []ast.Node
 	ast.Inspect(file, func(node ast.Node) bool {
 		if node != nil {
@@ -126,8 +125,8 @@ func (f *sourceFile) place(node ast.Node) string {
 	return fmt.Sprintf("%s:%d", position.Filename, position.Line)
 }
 
-// addEdit records advice for code that will not compile. In an excluded file, it is a finding,
-// because the project seems to build without the edit.
+// addEdit records advice for code that will not compile. In an excluded file, it records a finding
+// instead, because the project appears to build without the edit.
 func (f *sourceFile) addEdit(node ast.Node, advice string) {
 	if f.isExcluded {
 		f.addFinding(node, advice)
@@ -182,8 +181,8 @@ func (f *sourceFile) checkField(name ast.Expr) {
 	}
 }
 
-// checkArguments reports calls of functions whose parameters have changed in controller-runtime
-// v0.21 or v0.22. The number of arguments tells the old form from the new one.
+// checkArguments reports calls to functions whose parameters changed in controller-runtime v0.21 or
+// v0.22. It tells the old form from the new by the number of arguments.
 func (f *sourceFile) checkArguments(c *ast.CallExpr) {
 	callee := c.Fun
 	if generic, ok := callee.(*ast.IndexExpr); ok {
@@ -202,14 +201,14 @@ func (f *sourceFile) checkArguments(c *ast.CallExpr) {
 		}
 	case "apiutil.RESTClientForGVK":
 		if len(c.Args) == 5 {
-			// The old function turned protobuf off exactly for unstructured objects.
+			// The old function disabled protobuf if and only if the object was unstructured.
 			f.addEdit(c, fmt.Sprintf("pass %s twice to RESTClientForGVK: as forceDisableProtoBuf and as isUnstructured",
 				types.ExprString(c.Args[1])))
 		}
 	}
 }
 
-// checkCall reports calls of webhook APIs that have changed since controller-runtime v0.22. parents
+// checkCall reports calls to webhook APIs that have changed since controller-runtime v0.22. parents
 // holds the nodes that enclose c.
 func (f *sourceFile) checkCall(c *ast.CallExpr, parents []ast.Node) {
 	callee, ok := c.Fun.(*ast.SelectorExpr)

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// A Type is the declaration of a type at the top level of one of the project's files.
+// A Type is a top-level type declaration in one of the project's files.
 type Type struct {
 	Place       string
 	IsGenerated bool // its file has the comment "Code generated … DO NOT EDIT."
@@ -38,11 +38,11 @@ func (f *sourceFile) addTypes(dir string, file *ast.File) {
 	}
 }
 
-// FindType returns the type that a compiler error in file calls qualifier.name. It reports false if
-// the project does not declare that type, or if it is unclear which one is meant.
+// FindType returns the type that a compiler error in file refers to as qualifier.name. It reports
+// false if the project does not declare the type, or if the name is ambiguous.
 //
-// The compiler's qualifier is empty for the file's own package. For another package it is the name,
-// or the quoted import path if the name is ambiguous.
+// The compiler's qualifier is empty for the file's own package. For any other package, it is the
+// package name, or the quoted import path if the name is ambiguous.
 func (in *Inspection) FindType(modulePath, file, qualifier, name string) (Type, bool) {
 	var candidates []Type
 	for _, t := range in.types {
@@ -56,7 +56,7 @@ func (in *Inspection) FindType(modulePath, file, qualifier, name string) (Type, 
 		}
 	}
 
-	// Many projects have several packages named mocks.
+	// Package names such as mocks are often reused, so keep only the packages that file imports.
 	if len(candidates) > 1 {
 		candidates = slices.DeleteFunc(candidates, func(t Type) bool { return !in.imports(file, path.Join(modulePath, t.dir)) })
 	}

@@ -23,7 +23,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ErrNoPlace means that an edit was not made, because its target is missing from the file or is
+// ErrNoPlace means that an edit was not made because its target is missing from the file, or is
 // written in a way that cannot be edited safely.
 var ErrNoPlace = errors.New("cannot find a safe place for the edit")
 
@@ -63,7 +63,7 @@ func parse(text string) (documents []*yaml.Node, err error) {
 	}
 }
 
-// Bytes returns the text with all edits.
+// Bytes returns the edited text.
 func (f *File) Bytes() []byte { return []byte(f.text) }
 
 // Field returns the value of a top-level scalar field of the first document, or "".
@@ -74,7 +74,7 @@ func (f *File) Field(key string) string {
 	return textOf(f.documents[0], key)
 }
 
-// SetField sets a top-level field of the first document to a string, and adds it if necessary.
+// SetField sets a top-level field of the first document to a string, adding the field if necessary.
 func (f *File) SetField(key, value string) error {
 	pos := f.find(position{0}, key)
 	if pos == nil {
@@ -83,7 +83,7 @@ func (f *File) SetField(key, value string) error {
 	return f.setText(pos, value)
 }
 
-// SetTrue sets a top-level field of the first document to true, and adds it if necessary.
+// SetTrue sets a top-level field of the first document to true, adding the field if necessary.
 func (f *File) SetTrue(key string) error {
 	pos := f.find(position{0}, key)
 	if pos == nil {
@@ -131,10 +131,10 @@ func (f *File) find(pos position, keys ...string) position {
 	return pos
 }
 
-// replace makes text the file's new content, after verifying that it has the intended data.
+// replace sets the file's content to text, after verifying that text parses to the intended data.
 //
-// The caller states its intention with change, which makes the same edit on nodes. change receives
-// a node whose Content is a copy of the current documents.
+// The caller describes the intended data through change, which performs the same edit on nodes.
+// change receives a node whose Content is a copy of the current documents.
 func (f *File) replace(text string, change func(stream *yaml.Node)) error {
 	want, _ := f.parse(f.text) // cannot fail, because this text was parsed before
 	stream := &yaml.Node{Content: want}
@@ -158,8 +158,8 @@ func (f *File) noPlace() error {
 	return fmt.Errorf("%s: %w", f.Name, ErrNoPlace)
 }
 
-// setText sets the scalar at pos to a string, and keeps its style of quotes. It rejects anchors and
-// aliases, because they share the value with other fields.
+// setText sets the scalar at pos to a string, preserving its quoting style. It rejects anchors and
+// aliases, because their value is shared with other fields.
 func (f *File) setText(pos position, value string) error {
 	return f.setScalar(pos, quoted(value, pos.in(f.documents).Style), func(node *yaml.Node) { node.SetString(value) })
 }
@@ -231,8 +231,8 @@ func valueOf(node *yaml.Node, keys ...string) *yaml.Node {
 
 func textOf(node *yaml.Node, keys ...string) string { return valueOf(node, keys...).Value }
 
-// quoted formats value as a YAML string. It uses the quotes of style, if any, and otherwise adds
-// quotes only if they are needed.
+// quoted formats value as a YAML string. It uses the quoting in style, if any, and otherwise adds
+// quotes only if necessary.
 func quoted(value string, style yaml.Style) string {
 	var node yaml.Node
 	_ = node.Encode(value) // every string can be encoded

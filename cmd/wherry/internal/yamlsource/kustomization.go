@@ -13,12 +13,12 @@ import (
 )
 
 // A Kustomization edits a kustomization.yaml. If a method cannot make its edit, the error tells the
-// user what to change by hand. After that change, the same call succeeds.
+// user what to change by hand so that the same call will succeed.
 type Kustomization struct{ File *File }
 
-// Add adds items, which is a YAML list in block style (with dashes). A path goes into resources,
-// and a mapping into patches. An item that is already present is left as it is. If the file has the
-// item commented out, the item replaces that comment.
+// Add adds items, a YAML list in block style (with dashes). Paths go into resources, and mappings
+// into patches. Items that are already present are skipped, and an item that is commented out
+// replaces its comment.
 func (k Kustomization) Add(items string) error {
 	documents, err := parse(items)
 	if err != nil || len(documents) != 1 || documents[0].Kind != yaml.SequenceNode {
@@ -74,8 +74,9 @@ func sameEntry(a, b *yaml.Node) bool {
 	return sameData(a, b) || samePatch(a, b)
 }
 
-// samePatch reports whether two items apply the same inline patch to the same target. A patch is a
-// string, so sameData tells its styles apart.
+// samePatch reports whether two items apply the same inline patch to the same target. sameData is
+// not enough, because a patch is a string, so it would treat differences in formatting as
+// significant.
 func samePatch(a, b *yaml.Node) bool {
 	// An invalid patch has no documents.
 	patchA, _ := parse(textOf(a, "patch"))
@@ -98,7 +99,7 @@ func fileOf(item *yaml.Node) string {
 // commentedOut returns the first and last line of a commented-out copy of item, or zeros if there
 // is none.
 func commentedOut(text source, item *yaml.Node) (first, last int) {
-	// From each line, uncomment more and more lines for as long as they parse as one item.
+	// Starting at each line, keep uncommenting lines for as long as they parse as a single item.
 	for first, count := 1, text.lineCount(); first <= count; first++ {
 		uncommented := ""
 		for last := first; last <= count && text.isComment(last); last++ {

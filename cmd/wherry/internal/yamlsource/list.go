@@ -37,15 +37,15 @@ func (l List) items() []*yaml.Node {
 	return list.Content
 }
 
-// Insert inserts item at index. It adds the list's field if that is missing.
+// Insert inserts item at index, creating the list's field if it is missing.
 func (l List) Insert(index int, item string) error {
 	node, err := parseItem(item)
 	if err != nil {
 		return err
 	}
 
-	// A list without a position can still have items, through a merge key. Adding the field would
-	// hide those.
+	// A list with no position can still inherit items through a merge key, and adding the field would
+	// hide them.
 	if l.position() == nil && len(l.items()) == 0 {
 		err = l.file.addField(l.key, "")
 	}
@@ -182,7 +182,7 @@ func isBlankOrComment(restOfLine string) bool {
 	return trimmed == "" || strings.HasPrefix(trimmed, "#")
 }
 
-// Remove removes the item at index, with the comments inside it.
+// Remove removes the item at index, along with any comments inside it.
 func (l List) Remove(index int) error {
 	pos := l.position()
 	if pos == nil || index >= len(pos.in(l.file.documents).Content) {

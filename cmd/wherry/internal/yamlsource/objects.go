@@ -21,7 +21,7 @@ type Object struct {
 	pos  position
 }
 
-// Objects returns the objects of a file, in their order.
+// Objects returns the file's objects in order.
 func (f *File) Objects() (objects []Object) {
 	for i, document := range f.documents {
 		// A document is one object, unless it is a list such as a List or a PodList.
@@ -62,7 +62,7 @@ func (o Object) Set(value string, keys ...string) error {
 	return o.file.setText(pos, value)
 }
 
-// Remove removes the object from its file, with its comments.
+// Remove removes the object and its comments from its file.
 func (o Object) Remove() error {
 	if len(o.pos) > 1 { // the object is an item of a list
 		return List{o.file, o.pos[0], "items"}.Remove(o.pos[len(o.pos)-1])
@@ -83,7 +83,7 @@ func (o Object) Remove() error {
 // CopyTo adds the object, with its comments, to another file. It becomes the first document if
 // first is true, and otherwise the last.
 func (o Object) CopyTo(other *File, first bool) error {
-	// An item of a list is encoded anew, but a whole document is copied as it is written.
+	// A list item has to be re-encoded, but a whole document is copied verbatim.
 	node := o.pos.in(o.file.documents)
 	document := encode(node)
 	if len(o.pos) == 1 {
@@ -114,8 +114,8 @@ type Reference struct {
 	Line             int
 }
 
-// References returns the references at any depth of the file. That includes references inside
-// strings that contain YAML or JSON, which are reported at the line where the string begins.
+// References returns the references at any depth in the file, including those inside strings that
+// contain YAML or JSON, which are reported at the line where the string begins.
 func (f *File) References() []Reference { return references(f.documents) }
 
 func references(documents []*yaml.Node) (all []Reference) {
@@ -129,7 +129,7 @@ func references(documents []*yaml.Node) (all []Reference) {
 			all = append(all, r)
 		case node.Kind == yaml.ScalarNode && strings.Contains(node.Value, "kind"):
 			embedded, _ := parse(node.Value) // most strings are not YAML
-			// Plain text parses as the same scalar again, which would recurse forever.
+			// Drop scalars: plain text parses as itself, so it would recurse forever.
 			embedded = slices.DeleteFunc(embedded, func(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode })
 			for _, r := range references(embedded) {
 				r.Line = node.Line

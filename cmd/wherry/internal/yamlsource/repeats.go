@@ -11,20 +11,21 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// hiddenMark is appended to a key that a later duplicate overrides, in the parsed nodes only. The
-// YAML library does not decode a mapping with duplicate keys, so File.replace could not verify an
-// edit otherwise.
+// hiddenMark is appended to a key that is overridden by a later duplicate, but only in the parsed
+// nodes. Without it, File.replace could not verify an edit, because the YAML library refuses to
+// decode a mapping with duplicate keys.
 const hiddenMark = "\x00"
 
-// A Repeat is a duplicate key in a mapping. It occurs on Line, and next on the line Again.
+// A Repeat is a duplicate key in a mapping. Line is where it occurs, and Again is its next
+// occurrence.
 type Repeat struct {
 	Key         string
 	Line, Again int
 }
 
-// ParseWithRepeats is like Parse for a file that may have duplicate keys, of which the last one
-// counts. Edits apply to that last key. They keep the text of the earlier ones, and fail rather
-// than remove one.
+// ParseWithRepeats is like Parse, but allows duplicate keys, of which the last wins. Edits apply to
+// the last occurrence. They preserve the text of earlier occurrences, and fail rather than remove
+// one.
 func ParseWithRepeats(name string, text []byte) (*File, error) {
 	f, err := Parse(name, text)
 	if err != nil {
@@ -36,10 +37,10 @@ func ParseWithRepeats(name string, text []byte) (*File, error) {
 	return f, nil
 }
 
-// Repeats returns the repeated keys of a file, in the order of their lines.
+// Repeats returns the file's duplicate keys in line order.
 func (f *File) Repeats() []Repeat { return repeats(f.documents...) }
 
-// parse parses an edited text, and treats duplicate keys in the same way as for the original.
+// parse parses edited text, handling duplicate keys the same way as in the original.
 func (f *File) parse(text string) ([]*yaml.Node, error) {
 	documents, err := parse(text)
 	if f.takesRepeats {
@@ -62,8 +63,8 @@ func hideRepeats(nodes ...*yaml.Node) {
 	eachRepeat(nodes, func(earlier, later *yaml.Node) { earlier.Tag, earlier.Value = "!!str", later.Value+hiddenMark })
 }
 
-// eachRepeat calls visit for each key that occurs again in the same mapping, together with that
-// next occurrence. It goes through each mapping from the end.
+// eachRepeat calls visit with each key that recurs in the same mapping, and with its next
+// occurrence. It walks each mapping backward.
 func eachRepeat(nodes []*yaml.Node, visit func(earlier, later *yaml.Node)) {
 	for node := range descendants(nodes...) {
 		if node.Kind != yaml.MappingNode {
@@ -85,9 +86,9 @@ func eachRepeat(nodes []*yaml.Node, visit func(earlier, later *yaml.Node)) {
 // keyText returns a key as it is written in the file, without any hiddenMark.
 func keyText(key *yaml.Node) string { return strings.TrimRight(key.Value, hiddenMark) }
 
-// keepRepeats guards the removal of a list item: it returns an error if item has a duplicate key.
-// The overridden value was never read, and may belong to another item that was merged with this one
-// when a dash got lost.
+// keepRepeats returns an error if item has a duplicate key, which makes it unsafe to remove. The
+// overridden value was never read, and may belong to another item that merged with this one when
+// its dash was lost.
 func (f *File) keepRepeats(item *yaml.Node) error {
 	if all := repeats(item); len(all) > 0 {
 		return fmt.Errorf("%w, because it would drop the first occurrence of the duplicate key %s", f.noPlace(), all[0].Key)

@@ -11,11 +11,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A source is the text of a YAML file, with methods that locate nodes in it. Offsets count bytes,
-// and lines count from 1, as in yaml.Node.
+// A source is the text of a YAML file, with methods that locate nodes in it. Offsets are in bytes,
+// and lines are numbered from 1, as in yaml.Node.
 //
-// The results may be wrong for unusual formatting, but always lie within the text. File.replace
-// rejects an edit that changes the wrong data.
+// Unusual formatting can produce wrong results, though always within the text. This is safe,
+// because File.replace rejects an edit that changes the wrong data.
 type source string
 
 // lineStart returns the offset at which line begins, or len(s) if the text has fewer lines.
@@ -149,8 +149,8 @@ func (s source) withoutLines(first, last int) string {
 	return string(s[:s.lineStart(first)] + s[s.lineStart(last+1):])
 }
 
-// indented returns lines with each line indented by the given number of spaces and ended by a line
-// feed.
+// indented returns lines with each line indented by the given number of spaces and terminated by a
+// newline.
 func indented(lines string, spaces int) string {
 	var text strings.Builder
 	for line := range strings.Lines(lines) {
