@@ -4,7 +4,7 @@
 // Package versions implements the commands that replace one API version of a kind with another: add
 // version, promote and retire.
 //
-// Among the versions of a kind, there are two special roles:
+// There are two special roles that a version can play:
 //
 //   - The stored version is the one in which the API server keeps the objects, and which the
 //     project's code uses.

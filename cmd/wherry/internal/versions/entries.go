@@ -22,7 +22,7 @@ func swapEntries(entries []resource.Resource, from, to resource.GVK, keepWebhook
 		moveAdmission(old, promoted)
 	}
 
-	// The two entries trade places, because a new kind gets the version of the first entry.
+	// Swap the two entries, because a new kind defaults to the version of the first entry.
 	*old, *promoted = *promoted, *old
 	return entries
 }
@@ -63,7 +63,7 @@ func moveAdmission(from, to *resource.Resource) {
 	setWebhooks(from, resource.Webhooks{Conversion: source.Conversion, Spoke: source.Spoke})
 }
 
-// copyConversion copies the conversion settings from one entry to another, which keeps its own
+// copyConversion copies the conversion settings from one entry to another, preserving the target's
 // defaulting and validation settings.
 func copyConversion(from, to *resource.Resource) {
 	source, target := webhooksOf(from), webhooksOf(to)

@@ -11,13 +11,13 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// adviseOnPositions lists the lines of the user's manifests that select a version of a CRD by its
-// index, as a JSON patch or a replacement of kustomize does. controller-gen sorts the versions by
-// name, so adding or removing one can make such a line apply to another version.
+// adviseOnPositions lists the lines in the user's manifests that select a CRD version by index,
+// such as JSON patches and kustomize replacements. controller-gen sorts versions by name, so adding
+// or removing a version can make these lines target the wrong one.
 func adviseOnPositions(p *project.Project) string {
 	manifests, err := readManifests(p)
 	if err != nil {
-		// A missing warning is no reason to refuse the change.
+		// Don't fail the whole change just because this warning cannot be computed.
 		return "Your manifests were not checked for patches of /spec/versions: " + err.Error()
 	}
 

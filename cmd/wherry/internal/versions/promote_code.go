@@ -16,20 +16,20 @@ import (
 // This file switches a project's Go code to the promoted version of a kind, so that v1alpha1.Backup
 // becomes v1.Backup.
 //
-// Replacing the import would not do, because the old API package can also have other kinds, which
-// stay in their version. So each reference to that package is judged by the name that it uses:
+// Replacing the import is not enough, because the old API package may contain other kinds that stay
+// at their version. Instead, each reference to the package is classified by the name that it uses:
 //
 //   - A name of the promoted kind, such as Backup or BackupSpec, moves to the new package.
 //   - A name of the whole API group, such as AddToScheme or GroupVersion, moves only if the file
 //     uses the old package for the promoted kind alone.
 //   - Any other name stays.
 
-// addToScheme is the function with which an API package registers its types.
+// addToScheme is the name of the function that registers an API package's types.
 const addToScheme = "AddToScheme"
 
 // switchCode switches the project's Go files to the new version. The advice lists the files that
-// used both versions, such as a test of the conversion. They may still compile and pass, but no
-// longer do what they were written for.
+// used both versions, such as a conversion test, because they may still compile and pass without
+// doing what they were written for.
 func (p promotion) switchCode() (advice string, err error) {
 	names, err := p.findMovableNames()
 	if err != nil {
@@ -63,8 +63,8 @@ func (p promotion) switchCode() (advice string, err error) {
 	return change.Listing(title, usedBoth), nil
 }
 
-// isTiedToVersion reports whether a file is written for one particular version, whichever version
-// is stored. Such a file must not be switched.
+// isTiedToVersion reports whether a file is written for one particular version, regardless of which
+// is stored, and therefore must not be switched.
 func (p promotion) isTiedToVersion(fileName string) bool {
 	for _, version := range p.project.Config.Versions(p.from.GroupKind()) {
 		if fileName == p.project.Values(version).ConversionTest() {
@@ -118,16 +118,16 @@ func (p promotion) switchReferences(file *gosource.File, names movableNames) err
 
 	switch {
 	case usesAddToScheme(file, move.To):
-		// The file already registers the new package, so its scheme stays as it is.
+		// The file already registers the new package, so leave its scheme alone.
 		return file.Redirect(move, isForKind)
 	case needsOld && !needsNew:
-		// The file is only about other kinds.
+		// The file deals only with other kinds.
 		return nil
 	case needsNew && !needsOld:
-		// The new package replaces the old one, also in the scheme.
+		// The new package replaces the old one everywhere, including in the scheme.
 		return file.Redirect(move, isForKindOrGroup)
 	default:
-		// The file uses both packages, or only builds a scheme for other files. It registers both.
+		// The file uses both packages, or only builds a scheme for other files, so register both.
 		if err := file.Repeat(move, addToScheme); err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ func usesAddToScheme(file *gosource.File, importPath string) bool {
 	})
 }
 
-// A purpose says what a reference to the old API package is used for.
+// A purpose describes what a reference to the old API package is used for.
 type purpose int
 
 const (
@@ -168,7 +168,7 @@ func (p promotion) purposeOf(ref gosource.Reference, fileName string, names mova
 	case slices.Contains(names.kindOnly, ref.Name):
 		return forPromotedKind
 	case slices.Contains(names.shared, ref.Name) && p.isNamedAfterKind(fileName):
-		// Only the file's name hints at the kind for which a shared type is used.
+		// For a shared type, the file's name is the only hint about which kind it is used for.
 		return forPromotedKind
 	case slices.Contains(names.group, ref.Name):
 		return p.purposeOfGroupName(ref)
@@ -177,8 +177,8 @@ func (p promotion) purposeOf(ref gosource.Reference, fileName string, names mova
 	}
 }
 
-// purposeOfGroupName classifies a reference to a name of the whole group. Its statement can narrow
-// it to one kind, as in v1alpha1.GroupVersion.WithKind("Backup").
+// purposeOfGroupName classifies a reference to a group-wide name. The surrounding statement can
+// narrow it to one kind, as in v1alpha1.GroupVersion.WithKind("Backup").
 func (p promotion) purposeOfGroupName(ref gosource.Reference) purpose {
 	if isVersionOf(ref, p.from) {
 		return forPromotedKind
@@ -197,7 +197,7 @@ func (p promotion) isNamedAfterKind(fileName string) bool {
 	return strings.HasPrefix(base, p.from.Lower+"_") || strings.HasPrefix(base, p.from.FileName()+"_")
 }
 
-// movableNames holds the names of the old API package that the new one declares too. A reference to
+// movableNames holds the names that both the old and the new API package declare. A reference to
 // any other name would not compile after a move.
 type movableNames struct {
 	kindOnly []string // the kind, and the other names in its types file that no other kind uses
@@ -219,7 +219,8 @@ func (p promotion) findMovableNames() (movableNames, error) {
 		return movableNames{}, err
 	}
 
-	// Uses reports only uses across files, and each kind has a types file of its own.
+	// Each kind has its own types file, and Uses reports only cross-file uses, so a use in a types
+	// file comes from another kind.
 	usedByOtherKind := map[string]bool{}
 	for _, use := range gosource.Uses(oldPackage) {
 		if strings.HasSuffix(use.File, "_types.go") {

@@ -12,8 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// incompleteSchemes returns advice that lists the places where a scheme is built that may lack the
-// old or the promoted version after switchCode. Such code compiles, and only fails at run time.
+// incompleteSchemes returns advice listing the schemes that may lack the old or the promoted
+// version after switchCode. A missing registration compiles, and fails only at run time.
 func (p promotion) incompleteSchemes() (advice string, err error) {
 	files, err := p.project.GoFiles()
 	if err != nil {
@@ -34,8 +34,8 @@ func (p promotion) incompleteSchemes() (advice string, err error) {
 		})
 		oldRefs, newRefs := registrations(file, p.from), registrations(file, p.to)
 
-		// Each registration of the old version should have one of the new version next to it,
-		// unless the file only uses kinds that remain in the old version.
+		// Each registration of the old version should be paired with one for the new version, unless the
+		// file only uses kinds that remain in the old version.
 		isForOtherKinds := p.usesKindOf(file, p.from) && !p.usesKindOf(file, p.to)
 		fileLacksNew := len(oldRefs) > len(newRefs) && !isForOtherKinds
 		if fileLacksNew || p.lacksRegistration(packageFiles, p.to) {

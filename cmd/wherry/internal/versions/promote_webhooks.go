@@ -26,8 +26,8 @@ func matchesVersion(marker gosource.Marker, v project.Values) bool {
 // switchWebhookMarkers updates the version in the markers of the kind's admission webhooks, and in
 // the URL paths derived from it. The advice lists the user's manifests that still have an old path.
 //
-// The names of the webhooks do not change. cert-manager's CA injector co-owns each webhook by name,
-// so after a rename, server-side apply would leave an invalid stub under the old name.
+// The webhooks keep their names, because cert-manager's CA injector co-owns each webhook by name.
+// After a rename, server-side apply would leave an invalid stub under the old name.
 func (p promotion) switchWebhookMarkers() (advice string, err error) {
 	manifests, err := readManifests(p.project)
 	if err != nil {
@@ -78,9 +78,9 @@ func (p promotion) switchedValue(marker gosource.Marker, key, value string) stri
 	return value
 }
 
-// moveWebhooks moves the kind's admission webhooks to the directory of the new version. If they
-// share code with other files in the old directory, it returns advice instead. That is harmless,
-// because webhooks work in any directory.
+// moveWebhooks moves the kind's admission webhooks to the new version's directory. If they share
+// code with other files in the old directory, it leaves them there and returns advice, which is
+// harmless because webhooks work from any directory.
 func (p promotion) moveWebhooks() (advice string, err error) {
 	files, err := p.project.GoFolder(p.from.WebhookFolder())
 	if err != nil || p.keepWebhooks {

@@ -18,11 +18,11 @@ import (
 // Each version of a kind has a sample file. Its "own" objects are those of that kind and version.
 // It may also have "other" objects, such as a Secret that they need.
 //
-// The samples of all versions are applied together. So the own objects need different names in each
-// sample, and each other object may appear in only one.
+// Because the samples of all versions are applied together, the own objects need different names in
+// each sample, and each of the other objects may appear in only one sample.
 //
-// The sample of the stored version always has the names that the user chose, and the other objects.
-// The tests read that sample, so they see the same objects after a promotion.
+// The stored version's sample always holds the names that the user chose, as well as the other
+// objects. The tests read this sample, so they see the same objects after a promotion.
 
 // A sample is the parsed sample file of the version v.
 type sample struct {
@@ -31,7 +31,7 @@ type sample struct {
 }
 
 // withSample is like p.Values, but also finds a sample that the user has renamed. If the usual file
-// is missing, it takes the file for which isSampleOf holds, provided that there is exactly one.
+// is missing and exactly one file satisfies isSampleOf, it uses that file.
 func withSample(p *project.Project, r resource.Resource) project.Values {
 	v := p.Values(r)
 	if p.Files.Has(v.SampleFile()) {
@@ -100,7 +100,7 @@ func (s sample) removeOthers() error {
 func (s sample) copyOthersTo(dst sample) error {
 	leading, trailing := s.others()
 
-	// Each leading object is put in front of the previous one, so going backward keeps their order.
+	// Each leading object is prepended, so go backward to preserve their order.
 	for _, o := range slices.Backward(leading) {
 		if dst.has(o) {
 			continue
@@ -121,8 +121,8 @@ func (s sample) copyOthersTo(dst sample) error {
 	return nil
 }
 
-// others returns the other objects of s: those that precede the first own object, and the rest. In
-// a sample without own objects, all are trailing.
+// others returns the other objects of s, split into those before the first own object and the rest.
+// If the sample has no own objects, all are trailing.
 func (s sample) others() (leading, trailing []yamlsource.Object) {
 	objects := s.Objects()
 	firstOwn := slices.IndexFunc(objects, s.isOwn)
@@ -184,9 +184,9 @@ func (s sample) changeVersion(to project.Values) error {
 	return err
 }
 
-// swapSamples gives the sample of the promoted version the object names and the other objects of
-// the previously stored version. If either file cannot be edited safely, both stay as they are, and
-// the advice tells the user what to rename.
+// swapSamples transfers the object names and the other objects from the previously stored version's
+// sample to the promoted version's. If either file cannot be edited safely, both are left
+// unchanged, and the advice tells the user what to rename.
 func swapSamples(p *project.Project, from, to project.Values) (advice string, err error) {
 	if !p.Files.Has(from.SampleFile()) || !p.Files.Has(to.SampleFile()) {
 		return "", nil
@@ -232,7 +232,7 @@ func swapContents(old, promoted sample) (renamed bool, err error) {
 }
 
 // swapNames gives each copy in promoted the name of its original in old, and appends the old
-// version to the original's name. It skips copies that no longer have the name from copySample, and
+// version to the original's name. It skips copies that have been renamed since copySample, and
 // reports whether it renamed anything.
 func swapNames(old, promoted sample) (renamed bool, err error) {
 	for _, o := range old.own() {

@@ -15,8 +15,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// A search finds the places in a project that use one version of a kind. That includes uses that
-// the compiler does not check, in markers, strings and manifests.
+// A search finds the places in a project that use one version of a kind, including those that the
+// compiler does not check, such as markers, strings and manifests.
 type search struct {
 	p        *project.Project
 	v        project.Values // the kind and version to look for
@@ -111,8 +111,8 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 	}
 
 	for _, text := range texts {
-		// A bare version such as "v1" is too common to count, since it is also the apiVersion of a
-		// Secret. The same statement must name the group or the kind.
+		// A bare version such as "v1" is too common to count on its own, since it is also a Secret's
+		// apiVersion. Require the same statement to name the group or the kind.
 		isVersion := strings.Trim(text.Value, "/") == s.v.Version && s.namesGroup(text.Beside)
 		switch {
 		case s.namesSample(text.Value):
@@ -132,9 +132,9 @@ func isVersionOf(ref gosource.Reference, v project.Values) bool {
 		slices.ContainsFunc(ref.Beside(), isName)
 }
 
-// isOfThisKind reports whether a string with the version may refer to the kind being searched for,
-// rather than to another kind that has the same version. It judges by the strings in the same
-// statement and, if those name no kind, by all strings in the file.
+// isOfThisKind reports whether a string containing the version may refer to the kind being searched
+// for, rather than to another kind with the same version. It looks at the strings in the same
+// statement first, and at the whole file if they name no kind.
 func (s search) isOfThisKind(statementStrings, fileStrings []string) bool {
 	if s.namesKind(statementStrings, s.v) {
 		return true
@@ -153,8 +153,8 @@ func (s search) isOfThisKind(statementStrings, fileStrings []string) bool {
 	return !isVersionShared || s.namesKind(fileStrings, s.v)
 }
 
-// namesGroup reports whether texts point to the kind's API group. They do if they include the group
-// itself, or if they name the kind and none of the project's groups.
+// namesGroup reports whether texts identify the kind's API group, either by including the group
+// itself, or by naming the kind without naming any of the project's groups.
 func (s search) namesGroup(texts []string) bool {
 	hasAnyGroup := slices.ContainsFunc(s.p.Config.Groups(), func(group string) bool { return slices.Contains(texts, group) })
 	if slices.Contains(texts, s.v.Group) {
@@ -163,7 +163,8 @@ func (s search) namesGroup(texts []string) bool {
 	return s.namesKind(texts, s.v) && !hasAnyGroup
 }
 
-// namesKind reports whether any of the texts has v's kind, list kind or plural as a whole word.
+// namesKind reports whether any of the texts contains v's kind, list kind or plural as a whole
+// word.
 func (s search) namesKind(texts []string, v project.Values) bool {
 	return slices.ContainsFunc(texts, func(text string) bool {
 		// Blank out longer plurals that contain this one, so that "links" does not match
@@ -177,13 +178,13 @@ func (s search) namesKind(texts []string, v project.Values) bool {
 	})
 }
 
-// namesSample reports whether text has the path of the sample file, alone or in a command line.
+// namesSample reports whether text contains the sample file's path, alone or in a command line.
 func (s search) namesSample(text string) bool {
 	return slices.ContainsFunc(strings.Fields(text), func(word string) bool { return path.Base(word) == s.v.Sample })
 }
 
-// hasAPIVersion reports whether text has the version with its group, either as GROUP/VERSION or as
-// in kubectl's RESOURCE.VERSION.GROUP.
+// hasAPIVersion reports whether text contains the version and its group, either as GROUP/VERSION or
+// in kubectl's RESOURCE.VERSION.GROUP form.
 func (s search) hasAPIVersion(text string) bool {
 	// Remove longer groups that contain this one, so that "acme.io/v1" does not match
 	// "auth.acme.io/v1".
@@ -239,8 +240,8 @@ func isManifest(name string) bool {
 	return !isGenerated && (isKustomization || slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)))
 }
 
-// inManifest returns the places in a manifest that have an object of the version, a reference to
-// such an object, or the name of its sample file.
+// inManifest returns the places in a manifest that define or refer to an object of the version, or
+// that name its sample file.
 func (s search) inManifest(name string, text []byte) (places []string) {
 	file, err := yamlsource.Parse(name, text)
 	if err != nil {
