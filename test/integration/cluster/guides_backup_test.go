@@ -9,10 +9,13 @@ package cluster_test
 import (
 	"testing"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // None of these circumstances prevents the backup, or keeps the deletion from ending afterwards.
@@ -186,6 +189,70 @@ func TestGuideDeletionWithAMistypedImage(t *testing.T) {
 	f.awaitBackupPod("blog:1")
 	f.requireAbsent(mistyped)
 	f.finishBackup()
+}
+
+// A backup that has succeeded no longer counts if the data may have changed since it started.
+func TestGuideOutdatedBackupRunsAgain(t *testing.T) {
+	t.Parallel()
+	for name, changeData := range map[string]func(statefulFixture){
+		"the PVC was replaced": func(f statefulFixture) {
+			old, replacement := f.dataPVC(), f.newDataPVC()
+			f.reload(old)
+			replacement.Labels = old.Labels
+			f.remove(&f.podsWith("job-name", "blog-backup")[0], old) // the finished pod holds the PVC
+			create(f.T, replacement)
+		},
+		"the Site was suspended": func(f statefulFixture) {
+			f.changeSpec(`{"suspend":true}`)
+			f.changeSpec(`{"suspend":false}`)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newStatefulFixture(t)
+			stop := f.serveWithBackup()
+			f.delete(f.site)
+			f.awaitBackupPod("blog:1")
+			stop()
+			outdated := f.backup()
+			f.reload(outdated)
+			f.finishJob(outdated)
+			changeData(f)
+
+			f.runWithBackup()
+
+			f.awaitBackupAfter(outdated)
+			f.finishBackup()
+		})
+	}
+}
+
+// Another Job of the Site does not pass for the last backup, even if it has the same name.
+func TestGuideJobWithTheBackupsNameIsNoBackup(t *testing.T) {
+	f := newStatefulFixture(t)
+	f.serveWithBackup()
+	namesake := f.backup()
+	namesake.Spec.Template = template("on-demand", nil)
+	namesake.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
+	onDemand := childrenOfKinds("site-on-demand", &batchv1.JobList{})
+	harness.Must(t, onDemand.Apply(t.Context(), f.live, f.site, keep.With(namesake, keep.Once)))
+	f.finishJob(namesake)
+
+	f.delete(f.site)
+
+	f.awaitBackupAfter(namesake)
+	f.finishBackup()
+}
+
+// awaitBackupAfter waits until a new backup has replaced the earlier Job, and that Job's pods are
+// gone. It ends the test if the Site disappears instead.
+func (f statefulFixture) awaitBackupAfter(earlier *batchv1.Job) {
+	f.Helper()
+	harness.Within(f, harness.Timeout, "a new backup starts", func() bool {
+		f.require(f.exists(f.site), "the Site waits for a new backup")
+		job := f.backup()
+		isReplaced := f.exists(job) && job.UID != earlier.UID
+		return isReplaced && len(f.podsWith(batchv1.ControllerUidLabel, string(earlier.UID))) == 0
+	})
 }
 
 // After a failed backup, the user can give it up, and still has the data.

@@ -111,7 +111,7 @@ func TestGuideUpgradeDuringADeletionKeepsTheData(t *testing.T) {
 	}
 }
 
-// The old code's backup Job does not record its image, so the new code runs the backup again.
+// The old code's backup Job does not record its source, so the new code runs the backup again.
 func TestGuideUpgradeDuringABackup(t *testing.T) {
 	f := newStatefulFixture(t)
 	oldBackup(f)
