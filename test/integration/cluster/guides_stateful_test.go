@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // A new image serves only after its migration, although the Site also has a last backup. A failed
@@ -103,4 +105,29 @@ func TestGuideStatefulPassesThePassword(t *testing.T) {
 		source := variables[0].ValueFrom.SecretKeyRef
 		expect.Equal(t, "source of the password of the "+name, source.Name+"/"+source.Key, "blog-password/password")
 	}
+}
+
+// If the finished migration is deleted during a pause, the pods start only after it has run again.
+func TestGuideRestoredDataCanBeMigratedAgain(t *testing.T) {
+	f := newStatefulFixture(t)
+	f.serve()
+	f.suspend()
+	f.remove(f.awaitJob("blog:1"))
+
+	f.changeSpec(`{"suspend":false,"replicas":1}`)
+
+	f.awaitCondition("Reconciling", "ChildNotReady: Job blog-migrate-")
+	server := f.server()
+	f.reload(server)
+	expect.Equal(t, "replicas during the migration", *server.Spec.Replicas, 0)
+
+	job := f.awaitJob("blog:1")
+	harness.Within(t, harness.Timeout, "only the new migration has a pod", func() bool {
+		pods := f.podsWith("job-name", job.Name)
+		return len(pods) == 1 && metav1.IsControlledBy(&pods[0], job)
+	})
+	f.completeJob("blog:1")
+	f.awaitCondition("Ready", "Reconciled")
+	f.reload(server)
+	expect.Equal(t, "replicas after the migration", *server.Spec.Replicas, 1)
 }
