@@ -201,6 +201,17 @@ func TestRecoveryExcusesALaterNamelessChild(t *testing.T) {
 			wantWarnings: []string{wentOnBusy},
 		},
 		{
+			name: "the first variant goes on to fail without a message",
+			script: script{
+				reconcile:   when(lacksAccount, atFirst(8*time.Second, fails(noName)), fails("")),
+				polledSites: 1,
+				webhook:     immutable,
+			},
+			before:       protectSample,
+			except:       []string{"spec.image"},
+			wantWarnings: []string{wentOnBusy},
+		},
+		{
 			name:        "the first variant has no error",
 			script:      script{polledSites: 1, webhook: immutable},
 			before:      protectSample,

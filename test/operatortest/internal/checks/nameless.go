@@ -138,9 +138,12 @@ func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namele
 	if err != nil {
 		return namelessFinding{}, err
 	}
+
+	// As with lastingError, an error without any text does not count.
+	latest := c.failures().Latest
 	switch {
-	case keepsFailing:
-		return findingForLasting(c.failures().Latest), nil
+	case keepsFailing && latest != "":
+		return findingForLasting(latest), nil
 	case now.failed:
 		return namelessFinding{verdict: gotNameLater}, nil
 	default:
