@@ -55,7 +55,7 @@ func (r *report) warnOfStoredOnlyLosses() {
 	losses, convertedFromStorage := r.storedOnlyLosses, r.convertedFromStorage
 	r.mu.Unlock()
 
-	for _, loss := range losses {
+	for _, loss := range slices.Backward(losses) { // the latest call comes first, as with t.Cleanup
 		if !slices.Contains(convertedFromStorage, loss.kind) {
 			r.warnOfLostFields(loss.kind.Kind, loss.findings, loss.advice)
 		}
