@@ -27,7 +27,7 @@ var serverFlags = []struct{ name, usage string }{
 	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data directory)"},
 	{"storage", "`mode`: durable, relaxed (does not wait for the disk) or memory (default durable)"},
 	{"port", "`port` on 127.0.0.1 (default: a free port)"},
-	{"without", "`names` of the Kubernetes controllers to disable, separated by commas"},
+	{"without", "comma-separated `names` of the Kubernetes controllers to disable"},
 	{"node", "simulate the `node` name[,cpu=8][,memory=32Gi][,pods=110][,label=value]; may be repeated"},
 	{"service", "call the webhooks of a `service` on 127.0.0.1: namespace/name[:port]=port; may be repeated"},
 	{"apiserver-flag", "pass `name=value` to kube-apiserver; may be repeated"},
@@ -39,12 +39,12 @@ func clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster [flags] [-- COMMAND [ARG...]]",
 		Short: "Run a simulated cluster on this machine",
-		Long: `Run a real API server with Kubernetes' scheduler and controllers, and nodes that simulate
-their pods, until Ctrl-C. If COMMAND is given, run it with KUBECONFIG set, then stop the
-cluster and exit with COMMAND's status. The cluster also stops when the parent shell exits.
+		Long: `Run a real API server with Kubernetes' scheduler and controllers, plus nodes that simulate
+their pods. The cluster runs until you press Ctrl-C or the parent shell exits. If COMMAND
+is given, run it with KUBECONFIG set, then stop the cluster and exit with COMMAND's status.
 
-The server is downloaded or built once for each version. Set WHERRY_APISERVER to use
-an existing binary instead, or WHERRY_PREBUILT to download from a different location.`,
+The server is downloaded or built once per version. To use an existing binary instead, set
+WHERRY_APISERVER. To download from a different location, set WHERRY_PREBUILT.`,
 		Example: "  wherry cluster\n  wherry cluster --storage memory -- kubectl get nodes\n  wherry cluster --without replicaset -- replicaset --sample",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {

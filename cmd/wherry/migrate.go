@@ -26,10 +26,10 @@ func migrateCommand() *cobra.Command {
 		Short: "Move an operator from controller-runtime to Wherry, or back",
 		Long: `Make the Go module in DIR and its libraries use Wherry instead of controller-runtime.
 
-The command updates go.mod, go.sum, vendor and the go line of go.work, and upgrades all
-Kubernetes modules together. Then it compiles the operator. Your code is not changed. For
-controller-runtime v0.20 and later, the command lists each place that you need to edit.
-The exit status is 1 until the operator builds.`,
+The command updates go.mod, go.sum, vendor and the go line of go.work, upgrades all
+Kubernetes modules together, and then compiles the operator. It never changes your code,
+but if you use controller-runtime v0.20 or later, it lists each place that you need to
+edit. It exits with status 1 until the operator builds.`,
 		Example:           "  wherry migrate .\n  wherry migrate . --undo",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeDirs,
@@ -46,7 +46,7 @@ The exit status is 1 until the operator builds.`,
 			return migrate.Run(cmd.Context(), cmd.OutOrStdout(), o, dir)
 		},
 	}
-	cmd.Flags().BoolVar(&undo, "undo", false, "go back to controller-runtime, and keep your later edits")
+	cmd.Flags().BoolVar(&undo, "undo", false, "go back to controller-runtime, keeping your later edits")
 	return cmd
 }
 
@@ -58,47 +58,47 @@ func upgradeCommand() *cobra.Command {
 		Long: `Upgrade all of the project's Wherry modules together, run go mod tidy, compile the project,
 and report what changed.
 
-Without VERSION, the project is upgraded to the checkout that this command was built from,
-or to the latest version on the git host that the command was installed from. The project
-is never downgraded unless you pass VERSION.
+Without VERSION, the command upgrades the project to the checkout that the command was
+built from, or to the latest version on the git host that it was installed from. It never
+downgrades the project unless you pass VERSION.
 
 VERSION is a release, latest, a branch or a commit, and may be a downgrade. It is fetched from
 Wherry's module path, which is still a placeholder that anyone could register. So pass
 VERSION only if you have set GOPRIVATE, and git fetches that path from your own host. See
 "From a private git host" in docs/projects.md in Wherry's repository.
 
-The command updates go.mod, go.sum, vendor and the go line of go.work. If the update fails,
-nothing is changed. Other workspace modules that use Wherry are upgraded too. Your code is
-not changed.
+The command updates go.mod, go.sum, vendor and the go line of go.work, but not your code.
+It also upgrades any other workspace modules that use Wherry. If the update fails, nothing
+is changed.
 
-With --scaffold, git then merges the scaffold changes into the Makefile, the
-Dockerfile, cmd/main.go, config and the test setup. Your types, reconcilers,
-webhooks and samples are not changed. The merge requires a clean work tree, and is not
+With --scaffold, the command then uses git to merge changes to the scaffold into the
+Makefile, the Dockerfile, cmd/main.go, config and the test setup. It leaves your types,
+reconcilers, webhooks and samples alone. The merge requires a clean work tree and is not
 committed. If there are conflicts, the command leaves conflict markers in the files and
-exits with status 1. Resolve the conflicts, commit, and run the command again. If you
-discard the whole merge, the next run offers the same changes again.
+exits with status 1; resolve them, commit, and rerun the command. If you discard the whole
+merge, the next run offers the same changes again.
 
 If the merge adds files, wherry prints the git add command for them. It does not restore
-files that you have deleted, except the scripts in hack/make that your Makefile calls.
-It never adds or changes .golangci.yml and .github/workflows/release.yml. If your project
-does not have them, copy them from examples/operator in Wherry's repository. The base of
-the merge is hack/scaffold.txtar, which is compressed, so that a search and replace across
-the project cannot change it by accident.
+files that you have deleted, except for the scripts in hack/make that your Makefile calls.
+It never adds or changes .golangci.yml or .github/workflows/release.yml, so if your project
+lacks them, copy them from examples/operator in Wherry's repository. The merge base is
+stored in hack/scaffold.txtar, which is compressed so that a project-wide search and
+replace cannot change it by accident.
 
-A project from before 0.16.0 keeps the two-minute waits of its tests, and its lenient
-readSample. For the newer ones, see test/e2e/e2e_test.go in examples/operator.
+A project created before 0.16.0 keeps the two-minute waits and the lenient readSample in
+its tests. For the current versions, see test/e2e/e2e_test.go in examples/operator.
 
 After the merge, the command checks the result:
 
   - It renders your kustomize overlays in config, and fails if the merge has broken one.
-  - It fails if you have renamed a service account, and the merge has added a role binding
-    for the old name. Update that binding to use the new name.
+  - It fails if the merge has added a role binding for the old name of a service account
+    that you renamed. To fix this, update the binding to use the new name.
   - It shows the fixes that are still missing from your files, for example because you
     renamed a file or kept your side of a conflict.
 
-The first two checks fail only for what the current run has broken. If an overlay or a
-binding was already broken before the run, the command only prints a warning. This includes
-anything broken by an earlier run that had conflicts, so read the warnings when you rerun it.`,
+The first two checks fail only on problems that the current run introduced. An overlay or
+binding that was already broken causes only a warning, even if an earlier run with conflicts
+broke it, so read the warnings when you rerun the command.`,
 		Example:           "  wherry upgrade\n  wherry upgrade --scaffold",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -156,19 +156,19 @@ func pinCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "pin [DIR]",
 		Short: "Pin a Go module to this command's version of Wherry",
-		Long: `Make the Go module in DIR, or in the current directory, use the version of Wherry that
+		Long: `Make the Go module in DIR (by default, the current directory) use the Wherry version that
 'wherry version' prints. Dependencies that import controller-runtime will use Wherry too.
 
-The command updates go.mod, go.sum, vendor and the go line of go.work. If the update fails,
-nothing is changed. Your code is not changed.
+The command updates go.mod, go.sum, vendor and the go line of go.work, but not your code.
+If the update fails, nothing is changed.
 
 If the module does not use Wherry yet, the command adds Wherry along with the Go and
 Kubernetes versions that it requires, and compiles the module. You can then import Wherry's
 packages and run go mod tidy. A module that requires controller-runtime is migrated, just
 as with 'wherry migrate'.
 
-If the module uses a newer version of Wherry, the command downgrades it and tells you.
-To move to a newer version, use 'wherry upgrade'.`,
+If the module uses a newer version of Wherry, the command downgrades it and says so.
+To move to a newer version instead, use 'wherry upgrade'.`,
 		Example:           "  wherry pin\n  wherry pin ../backup",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeDirs,

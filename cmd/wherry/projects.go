@@ -118,7 +118,7 @@ func addKindCommand() *cobra.Command {
 	cmd.Flags().StringVar(&kind.Plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&kind.Version, "version", "", "API version (default: the version of the group's first kind, or v1alpha1)")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
-	cmd.Flags().BoolVar(&kind.Own, "own", false, "do not suggest add controller if Kubernetes has a built-in kind of that name")
+	cmd.Flags().BoolVar(&kind.Own, "own", false, "do not suggest add controller if Kubernetes has a built-in kind with the same name")
 	return cmd
 }
 

@@ -36,12 +36,12 @@ func promoteCommand() *cobra.Command {
 		Use:   "promote KIND VERSION",
 		Short: "Make a version the storage version of its kind, and switch your code to it",
 		Long: `Make VERSION the stored version of KIND, and mark the previous one as deprecated.
-The controller, the admission webhooks and the tests then use VERSION. If its fields
-differ, the command lists the places that no longer compile.
+The command switches the controller, the admission webhooks and the tests to VERSION. If
+the two versions' fields differ, it lists the places that no longer compile.
 
-The tests then read the sample of VERSION. The command renames the object in that sample
-to match the old sample, so that the tests find the same objects as before. If the old
-sample file contains other objects, such as a Secret, they are moved to the new sample file.` + versionSteps,
+The tests also switch to VERSION's sample. So that they find the same objects as before,
+the command renames the object in the new sample to match the old one. Any other objects in
+the old sample file, such as a Secret, move to the new file.` + versionSteps,
 		Example:           "  wherry promote Backup v1",
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
@@ -58,13 +58,13 @@ func retireCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retire KIND VERSION",
 		Short: "Remove a version of a kind from the project",
-		Long: `Remove the types, the conversion, the test and the sample of a version, and keep a copy
-in the bin directory. You cannot retire the stored version, or one that your code still uses.
+		Long: `Remove a version's types, conversion, test and sample, keeping a copy in the bin
+directory. You cannot retire the stored version or a version that your code still uses.
 
-It does not remove the conversion webhook, even if only one version is left. The reason is
-that the operator has written caBundle into the conversion settings of the installed CRD.
-A manifest without the webhook would remove the other settings but leave caBundle, and the
-API server would reject the result.` + versionSteps,
+The conversion webhook remains even if only one version is left, because the operator has
+written caBundle into the installed CRD's conversion settings. Applying a manifest without
+the webhook would remove the other settings but leave caBundle behind, and the API server
+would reject the result.` + versionSteps,
 		Example:           "  wherry retire Backup v1alpha1",
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
@@ -83,27 +83,27 @@ func migrateStorageCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "migrate-storage KIND|CRD",
 		Short: "Migrate all objects of a kind in a cluster to its storage version",
-		Long: `Migrate every object of a CRD to its storage version, in the cluster of your kubeconfig,
-and then remove the other versions from the CRD's status.storedVersions. Managed fields
-and owner references that refer to an old version are updated too.
+		Long: `Migrate every object of a CRD to its storage version, and then remove the other versions
+from the CRD's status.storedVersions. The command also updates managed fields and owner
+references that refer to an old version. Your kubeconfig selects the cluster.
 
 Pass the name of a CRD or, inside a project, just the KIND. The operator must be running,
 because it converts the objects. You can safely rerun the command at any time.
 
-It uses Kubernetes' storage version migrator if the cluster has one, and otherwise rewrites
-the objects itself. If an object cannot be written, the command reports that object, and
+The command uses Kubernetes' storage version migrator if the cluster has one, and otherwise
+rewrites the objects itself. If an object cannot be written, it reports the object and
 leaves storedVersions unchanged.
 
-A retired version that remains in managed fields makes server-side apply fail. One that
-remains in an owner reference prevents the child from being deleted along with its
-owner. Any object can have such a reference, so the command lists every resource in the
-cluster. For a kind with several versions, it also reads the CRD. It prints a warning
-for each resource that it cannot check. If a permission is missing, run the command again
-as a cluster administrator. If it runs out of time, raise --timeout.
+A retired version that remains in managed fields breaks server-side apply, and one that
+remains in an owner reference keeps the child from being deleted with its owner. Because any
+object can have an owner reference, the command lists every resource in the cluster, and
+also reads the CRD of each kind that has several versions. It warns about any resource that
+it cannot check. If you lack a permission, rerun the command as a cluster administrator. If
+it runs out of time, raise --timeout.
 
-If a version is still served and was never stored, the command regards it as old only when
-it is deprecated. Before you retire such a version, add the marker
-+kubebuilder:deprecatedversion to its Go type, deploy, and run this command.` + versionSteps,
+A version that is still served and was never stored counts as old only if it is
+deprecated. Before you retire one, add the +kubebuilder:deprecatedversion marker to its
+Go type, deploy, and run this command.` + versionSteps,
 		Example:           "  wherry migrate-storage Backup\n  wherry migrate-storage backups.storage.example.com --context production",
 		Args:              namedArgs("KIND or CRD"),
 		ValidArgsFunction: completeKind,
