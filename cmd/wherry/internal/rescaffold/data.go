@@ -21,7 +21,7 @@ var (
 	// dataDefinition matches the scaffold's definition of DATA, including its comment.
 	dataDefinition = regexp.MustCompile(`(?m)^#.*\nDATA = .*\n`)
 
-	// dataForOperator matches a line through which make run passes the user's own DATA to the operator.
+	// dataForOperator matches a line that passes the user's own DATA to the operator in make run.
 	dataForOperator = regexp.MustCompile(`(?m)^(export|(override +)?ARGS|run:|\t.*bin/run)[^#\n]*\bDATA\b`)
 )
 
