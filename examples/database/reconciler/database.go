@@ -17,8 +17,8 @@ import (
 
 // Database is an application with its PostgreSQL database. Its CRD is in crd.yaml.
 //
-// The markers restrict its name, because the names of its children are longer than its own, and
-// some of them must be DNS labels.
+// The markers restrict its name, because its children's names are longer than its own, and some of
+// them must be DNS labels.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 40",message="the name must have at most 40 characters"
@@ -31,42 +31,42 @@ type Database struct {
 
 	Spec Spec `json:"spec"`
 
-	// The default keeps tools such as Flux from taking a new Database for ready before the operator
+	// The default stops tools such as Flux from treating a new Database as ready before the operator
 	// has seen it.
 	// +kubebuilder:default={observedGeneration:-1}
 	Status Status `json:"status,omitzero"`
 }
 
-// Spec is what a user asks for.
+// Spec is the desired state of a Database.
 // +kubebuilder:object:generate=true
 type Spec struct {
-	// Image is the application's container image. With the argument "migrate", it must bring the
-	// tables up to date and exit.
+	// Image is the application's container image. When run with the argument "migrate", it must bring
+	// the tables up to date and exit.
 	// +kubebuilder:validation:MinLength=1
 	Image string `json:"image"`
 
-	// Storage is the size of each of the two volumes, for data and for backups. It can grow if
-	// their storage class allows that.
+	// Storage is the size of each of the two volumes, one for data and one for backups. It can be
+	// increased if the storage class allows volume expansion.
 	// +kubebuilder:validation:Schemaless
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:Pattern=`^[1-9][0-9]{0,5}(Mi|Gi|Ti)$`
 	Storage resource.Quantity `json:"storage"`
 
-	// StorageClass is the class of both volumes. Without it, they get the cluster's default class.
+	// StorageClass is the class of both volumes. It defaults to the cluster's default class.
 	StorageClass *string `json:"storageClass,omitempty"`
 
-	// Replicas is the number of the application's pods.
+	// Replicas is the number of application pods.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:default=1
 	Replicas int32 `json:"replicas,omitempty"`
 
-	// MaxReplicas turns on an autoscaler if it is larger than Replicas. The autoscaler then chooses
-	// a number between the two.
+	// MaxReplicas enables an autoscaler if it is greater than Replicas. The autoscaler then keeps the
+	// replica count between the two.
 	// +kubebuilder:validation:Minimum=0
 	MaxReplicas int32 `json:"maxReplicas,omitempty"`
 }
 
-// Status is written by keep.Status.
+// Status is the observed state of a Database. keep.Status writes it.
 // +kubebuilder:object:generate=true
 type Status struct {
 	// ObservedGeneration is the generation of the spec that the conditions describe.

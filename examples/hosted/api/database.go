@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Database is a database at a provider.
+// Database represents a database hosted by a provider.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
@@ -21,25 +21,25 @@ type Database struct {
 
 	Spec DatabaseSpec `json:"spec"`
 
-	// The default keeps tools such as Flux from taking a new Database for ready before the operator
+	// The default stops tools such as Flux from treating a new Database as ready before the operator
 	// has seen it.
 	// +kubebuilder:default={observedGeneration:-1}
 	Status DatabaseStatus `json:"status,omitzero"`
 }
 
-// DatabaseSpec is what a user wants.
+// DatabaseSpec is the desired state of a Database.
 type DatabaseSpec struct {
 	// Gigabytes is the size of the database.
 	// +kubebuilder:validation:Minimum=1
 	Gigabytes int `json:"gigabytes"`
 
-	// Credentials names a Secret in the same namespace. Its key "token" has the token for the
-	// provider.
+	// Credentials names a Secret in the same namespace whose "token" key holds the provider's API
+	// token.
 	// +kubebuilder:validation:MinLength=1
 	Credentials string `json:"credentials"`
 
-	// DeletionPolicy says what happens to the database when this object is deleted. Retain, the
-	// default, leaves it at the provider. Delete deletes it with all its data.
+	// DeletionPolicy determines what happens to the database when this object is deleted. Retain, the
+	// default, leaves it at the provider, while Delete destroys it with all its data.
 	//
 	// The Secrets with the password are deleted even with Retain, so copy the password first.
 	// +kubebuilder:validation:Enum=Retain;Delete
@@ -47,22 +47,22 @@ type DatabaseSpec struct {
 	DeletionPolicy string `json:"deletionPolicy,omitempty"`
 }
 
-// DatabaseStatus is what the operator has seen and done.
+// DatabaseStatus is the observed state of a Database.
 type DatabaseStatus struct {
 	// ObservedGeneration and Conditions are written by keep.Status.
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 
-	// ID is the provider's ID of the database. It is only for display: the operator finds the
+	// ID is the provider's ID for the database. It is only for display: the operator looks up the
 	// database by name, because a crash or a restore can lose the status.
 	ID string `json:"id,omitempty"`
 
-	// Gigabytes is the last size from the spec that the provider has accepted. With it, the
-	// operator can tell a change of the spec from a change at the provider.
+	// Gigabytes is the last size from the spec that the provider accepted. It lets the operator
+	// distinguish a spec change from drift at the provider.
 	Gigabytes int `json:"gigabytes,omitempty"`
 
-	// PasswordResourceVersion is the version of the Secret whose password the provider has. The
-	// provider never returns a password, so this is how the operator notices a new one.
+	// PasswordResourceVersion is the version of the Secret whose password was last sent to the
+	// provider. The operator uses it to detect a new password, since the provider never returns one.
 	PasswordResourceVersion string `json:"passwordResourceVersion,omitempty"`
 }
 

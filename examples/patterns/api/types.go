@@ -10,14 +10,14 @@ import (
 )
 
 // The lines that start with "+" are markers, from which controller-gen generates crds.yaml. The
-// reconcilers rely on the validation in them, so copy the markers with the types.
+// reconcilers rely on their validation, so copy the markers along with the types.
 //
-// Most kinds give their status a default with the observedGeneration -1. It keeps tools such as
-// Flux from taking a new object for ready before the operator has seen it. In those kinds,
-// keep.Status writes ObservedGeneration and Conditions.
+// Most kinds default their status to an observedGeneration of -1, which stops tools such as Flux
+// from treating a new object as ready before the operator has seen it. In those kinds, keep.Status
+// writes ObservedGeneration and Conditions.
 
-// Backup runs a Job at regular times. Its name is limited, because a Job's name is 11 characters
-// longer, and can have at most 63.
+// Backup runs a Job on a schedule. Its name is limited to 52 characters, because the names of its
+// Jobs are 11 characters longer and must not exceed 63.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 52",message="the name must have at most 52 characters"
@@ -31,9 +31,9 @@ type Backup struct {
 	Status BackupStatus `json:"status,omitzero"`
 }
 
-// BackupSpec says what to run, and when.
+// BackupSpec specifies what to run and when.
 type BackupSpec struct {
-	// Hours is the time between two runs. With 24, they start at midnight UTC.
+	// Hours is the interval between runs. If it is 24, they start at midnight UTC.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=8760
 	Hours int `json:"hours"`
@@ -46,7 +46,7 @@ type BackupSpec struct {
 	Job batchv1.JobSpec `json:"job"`
 }
 
-// BackupStatus says when the Backup last ran. Its conditions describe the newest Job.
+// BackupStatus records when the Backup last ran. Its conditions describe the newest Job.
 type BackupStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
@@ -58,8 +58,8 @@ type BackupStatus struct {
 	LastSuccess metav1.Time `json:"lastSuccess,omitzero"`
 }
 
-// Restart replaces the pods of a StatefulSet once, one after the other. Its name is limited,
-// because the name of its Job is 8 characters longer, and can have at most 63.
+// Restart replaces the pods of a StatefulSet once, one at a time. Its name is limited to 55
+// characters, because the name of its Job is 8 characters longer and must not exceed 63.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 55",message="the name must have at most 55 characters"
@@ -75,18 +75,18 @@ type Restart struct {
 	Status RestartStatus `json:"status,omitzero"`
 }
 
-// RestartSpec says what to restart.
+// RestartSpec specifies what to restart.
 type RestartSpec struct {
 	// StatefulSet names a StatefulSet in the same namespace.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	StatefulSet string `json:"statefulSet"`
 
-	// Job is optional. It must be complete before the first pod is deleted.
+	// Job is an optional Job that must complete before the first pod is deleted.
 	Job *batchv1.JobSpec `json:"job,omitempty"`
 }
 
-// RestartStatus has everything that a restarted operator needs to continue the workflow.
+// RestartStatus holds everything that a restarted operator needs to resume the workflow.
 type RestartStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
@@ -98,17 +98,17 @@ type RestartStatus struct {
 	// Deadline is when the phase times out.
 	Deadline metav1.Time `json:"deadline,omitzero"`
 
-	// Pods are the pods that are still to be replaced. The first one is being worked on.
+	// Pods lists the pods that remain to be replaced, starting with the one in progress.
 	Pods []Pod `json:"pods,omitempty"`
 
-	// Attempts is how often the first pod has been deleted.
+	// Attempts is how many times the first pod has been deleted.
 	Attempts int `json:"attempts,omitempty"`
 
-	// Failure says why the phase is Failed.
+	// Failure explains why the phase is Failed.
 	Failure string `json:"failure,omitempty"`
 }
 
-// Pod identifies a pod. Its replacement has the same name, but another UID.
+// Pod identifies a pod. Its replacement has the same name but a different UID.
 type Pod struct {
 	// +optional
 	Name string `json:"name"`
@@ -129,12 +129,12 @@ type Trace struct {
 
 // TraceSpec selects the pods to trace.
 type TraceSpec struct {
-	// App selects the pods in the same namespace whose label "app" has this value.
+	// App selects the pods in the same namespace whose "app" label has this value.
 	App string `json:"app"`
 }
 
-// TraceStatus has an entry from each agent. The markers make the API server merge the list by name,
-// so each agent can apply its own entry.
+// TraceStatus contains one entry per agent. The markers make the API server merge the list by name,
+// so that each agent can apply its own entry.
 type TraceStatus struct {
 	// +listType=map
 	// +listMapKey=name
@@ -150,14 +150,14 @@ type NodeStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration"`
 
-	// Reason and Message are those that keep.Status would give the condition Ready.
+	// Reason and Message are what keep.Status would set on the Ready condition.
 	// +optional
 	Reason  string `json:"reason"`
 	Message string `json:"message,omitempty"`
 }
 
-// Route sends the requests for a host to a Service. A Route keeps a host once it holds it, and a
-// free host goes to the oldest Route that asks for it.
+// Route sends the requests for a host to a Service. An unclaimed host goes to the oldest Route that
+// asks for it, and that Route then keeps it.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 type Route struct {
@@ -170,22 +170,22 @@ type Route struct {
 	Status RouteStatus `json:"status,omitzero"`
 }
 
-// RouteSpec says which requests go where.
+// RouteSpec specifies which requests go where.
 type RouteSpec struct {
 	// Host is the DNS name that the Route asks for.
 	// +kubebuilder:validation:MinLength=1
 	Host string `json:"host"`
 
-	// Service names a Service in the same namespace, which gets the requests.
+	// Service names the Service in the same namespace that receives the requests.
 	// +kubebuilder:validation:Pattern=`^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$`
 	Service string `json:"service"`
 
-	// Secret names a TLS Secret in the same namespace, which has the host's certificate.
+	// Secret names the TLS Secret in the same namespace that holds the host's certificate.
 	// +kubebuilder:validation:MinLength=1
 	Secret string `json:"secret"`
 }
 
-// RouteStatus says whether the Route holds its host.
+// RouteStatus reports whether the Route holds its host.
 type RouteStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
@@ -194,7 +194,7 @@ type RouteStatus struct {
 	Host string `json:"host,omitempty"`
 }
 
-// Token asks for a Secret of the same name, with a random token that is replaced at regular times.
+// Token requests a Secret of the same name, with a random token that is rotated periodically.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 type Token struct {
@@ -207,14 +207,14 @@ type Token struct {
 	Status TokenStatus `json:"status,omitzero"`
 }
 
-// TokenSpec says after how many hours the token is replaced.
+// TokenSpec specifies how often the token is rotated, in hours.
 type TokenSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=8760
 	Hours int `json:"hours"`
 }
 
-// TokenStatus says how old the token is.
+// TokenStatus reports how old the token is.
 type TokenStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
@@ -223,8 +223,8 @@ type TokenStatus struct {
 	LastRotation metav1.Time `json:"lastRotation,omitzero"`
 }
 
-// RemoteApp asks for a Deployment with the same namespace and name in another cluster.
-// The name becomes the value of a label, which limits its length.
+// RemoteApp requests a Deployment with the same namespace and name in another cluster. The name's
+// length is limited because it is used as a label value.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 63",message="the name must have at most 63 characters"
@@ -241,11 +241,11 @@ type RemoteApp struct {
 	Status RemoteAppStatus `json:"status,omitzero"`
 }
 
-// RemoteAppSpec says what to run, and where.
+// RemoteAppSpec specifies what to run and where.
 type RemoteAppSpec struct {
-	// KubeconfigSecret names a Secret in the same namespace. Its key "kubeconfig" gives access to
-	// the other cluster. The field is immutable, because a change of the cluster would leave the
-	// Deployment behind.
+	// KubeconfigSecret names a Secret in the same namespace whose "kubeconfig" key grants access to
+	// the other cluster. The field is immutable, because switching clusters would leave the Deployment
+	// behind.
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new RemoteApp instead"
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
@@ -256,7 +256,7 @@ type RemoteAppSpec struct {
 	Image string `json:"image"`
 }
 
-// RemoteAppStatus says whether the Deployment is ready.
+// RemoteAppStatus reports whether the Deployment is ready.
 type RemoteAppStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
