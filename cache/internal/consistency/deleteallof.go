@@ -15,9 +15,10 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 )
 
-// A DeleteAllOf is the one write that changes many objects. If it succeeds, its response lists them
-// as they were before the deletion, and each gets a fact that later reads must agree with. If it
-// fails, it may still have deleted some, so a single fact puts all of them in doubt.
+// DeleteAllOf is the only write that changes many objects. If it succeeds, the response lists them
+// as they were before the deletion, and we record one fact per object for later reads to agree
+// with. If it fails, it may still have deleted some, so we record a single fact that puts all of
+// them in doubt.
 //
 // A fact is a statement about the API server (see writes.go). Here it makes one of three claims:
 //
@@ -40,7 +41,7 @@ func (w *ownWrite) recordDeleteAllOf() {
 	}
 }
 
-// deletedObjects returns the objects in the response. ok is false if the response is no list.
+// deletedObjects returns the objects in the response. ok is false if the response is not a list.
 func (w *ownWrite) deletedObjects() (objects []metav1.PartialObjectMetadata, ok bool) {
 	if w.outcome.Err != nil {
 		return nil, false
@@ -68,7 +69,7 @@ func (w *ownWrite) recordDeletionOf(obj *metav1.PartialObjectMetadata) {
 		Unclear:   true, // another client may create the object again
 	}
 	if waitsOnlyForFinalizers(obj) {
-		// The object was already terminating, so the request has left it as the response shows it.
+		// The object was already terminating, so the request was a no-op and the response is current.
 		fact.Claim = ownwrites.Written
 		w.recordAt(fact, obj.ResourceVersion)
 		return
@@ -77,9 +78,8 @@ func (w *ownWrite) recordDeletionOf(obj *metav1.PartialObjectMetadata) {
 	w.recordWithoutVersion(fact)
 }
 
-// waitsOnlyForFinalizers reports whether obj is terminating, and has finalizers but no grace
-// period. Deleting such an object again changes nothing, whereas a grace period could still be
-// shortened.
+// waitsOnlyForFinalizers reports whether obj is terminating and has finalizers but no grace period.
+// Deleting it again is then a no-op, whereas a grace period could still be shortened.
 func waitsOnlyForFinalizers(obj *metav1.PartialObjectMetadata) bool {
 	return ownwrites.Lingers(obj) && ptr.Deref(obj.DeletionGracePeriodSeconds, 0) == 0
 }
@@ -89,9 +89,9 @@ func waitsOnlyForFinalizers(obj *metav1.PartialObjectMetadata) bool {
 func (w *ownWrite) unknownDeletions() *ownwrites.Fact {
 	selection := ownwrites.Selection{Namespace: w.request.Namespace}
 
-	// A request that the server rejects may recur in every reconcile, so its fact must be cheap to
-	// check. Narrow the fact to the request's label selector. The price is that it misses an object
-	// to which another client gave those labels just before.
+	// Narrow the fact to the request's label selector so that it is cheap to check, because a rejected
+	// request may recur on every reconcile. The price is that the fact misses an object that another
+	// client has only just given those labels.
 	if w.mayNarrowByLabels() {
 		selection.Labels = ownwrites.ValidLabels(w.request.List.LabelSelector)
 	}
@@ -101,14 +101,14 @@ func (w *ownWrite) unknownDeletions() *ownwrites.Fact {
 // mayNarrowByLabels reports whether the fact about a failed DeleteAllOf may be limited to the
 // request's label selector.
 func (w *ownWrite) mayNarrowByLabels() bool {
-	// A missing response or a timeout is no rejection: the server may still be deleting.
+	// A lost response or a timeout is not a rejection, since the server may still be deleting.
 	rejected := w.outcome.StatusCode != 0 && w.outcome.StatusCode != http.StatusGatewayTimeout
 	hasSelector := w.request.List != nil && w.request.List.LabelSelector != nil
 	if !rejected || !hasSelector {
 		return false
 	}
 
-	// If the cache's transform changes labels, the selector may match other objects in the store
+	// If the cache's transform changes labels, the selector may match different objects in the store
 	// than on the server.
 	return !w.reader.source.Status().ChangesLabels
 }

@@ -24,7 +24,7 @@ const (
 	liveBurst   = 1000
 	requestCost = 5
 
-	// The pause after a download is long enough to keep to liveRate, but stays within these bounds.
+	// The pause after a download is chosen to maintain liveRate, but clamped to these bounds.
 	minDownloadPause = time.Second
 	maxDownloadPause = time.Minute
 )

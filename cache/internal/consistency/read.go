@@ -37,9 +37,9 @@ type readResult struct {
 
 func (r readResult) done() bool { return len(r.behind) == 0 }
 
-// wait retries the read at each watch event, while fallBack turns to the API server in the
-// background. It returns whichever result comes first. changed signals the first retry, and behind
-// comes from the caller's failed attempt.
+// wait retries the read on each watch event while fallBack asks the API server in the background,
+// and returns whichever result comes first. changed signals the first retry, and behind holds the
+// facts that blocked the caller's attempt.
 func (r *consistentRead) wait(ctx context.Context, changed <-chan struct{}, behind []*ownwrites.Fact) readResult {
 	var fallback sync.WaitGroup
 	defer fallback.Wait()
@@ -56,7 +56,7 @@ func (r *consistentRead) wait(ctx context.Context, changed <-chan struct{}, behi
 		case <-changed:
 		}
 
-		// Take the next channel before the attempt, so that no event in between is missed.
+		// Get the next channel before the attempt, so that we can't miss an event in between.
 		changed = r.reader.writes.Changed()
 		start := time.Now()
 		if result := r.try(); result.done() {
@@ -92,7 +92,7 @@ func (r *consistentRead) try() readResult {
 func (r *consistentRead) tryIn(s snapshot) readResult {
 	check := r.pending.Check(s)
 
-	// Look for missing objects first, because that needs no read.
+	// Check for missing objects first, because that can be done without performing the read.
 	if behind := check.Missing(r.maySelect); len(behind) > 0 {
 		return readResult{behind: behind}
 	}
@@ -104,7 +104,7 @@ func (r *consistentRead) tryIn(s snapshot) readResult {
 	return readResult{found: found, err: err}
 }
 
-// findIn performs the read on a snapshot, without checking whether that is new enough.
+// findIn performs the read on a snapshot, without checking that the snapshot is new enough.
 func (r *consistentRead) findIn(s snapshot) ([]store.Item, error) {
 	if !r.isGet() {
 		return s.Find(r.query)

@@ -85,7 +85,7 @@ func (r *Reader) Read(ctx context.Context, req Request) ([]store.Item, error) {
 		return read.findIn(storeSnapshot{r}) // the store is new enough
 	}
 
-	// Take the channel before the first attempt, so that no event in between is missed.
+	// Get the channel before the first attempt, so that we can't miss an event in between.
 	changed := r.writes.Changed()
 	result := read.try()
 	if !result.done() {
@@ -94,8 +94,8 @@ func (r *Reader) Read(ctx context.Context, req Request) ([]store.Item, error) {
 	return result.found, result.err
 }
 
-// ReadServer is like Read, but always asks the API server. It is for a source that does not run or
-// cannot watch.
+// ReadServer is like Read, but always asks the API server. Use it for a source that is not running
+// or cannot watch.
 func (r *Reader) ReadServer(ctx context.Context, req Request) ([]store.Item, error) {
 	read := r.newRead(req)
 	if r.scope.HasOwnTransform() {
@@ -149,7 +149,7 @@ func (r *Reader) OnEvent(obj any) {
 	}
 }
 
-// markLate records that a read has waited for the watch in vain. The next event clears the mark.
+// markLate records that a read has given up waiting for the watch. The next event clears the mark.
 func (r *Reader) markLate() { r.lateSince.CompareAndSwap(0, time.Now().UnixNano()) }
 
 func (r *Reader) isMarkedLate() bool { return r.lateSince.Load() != 0 }

@@ -20,8 +20,8 @@ type Events struct {
 	handlers int // number of handlers that need decoded objects
 	objects  map[*packed.Object]*pending
 
-	// latest has, for each name, the version that was last passed to Expect. It holds only
-	// versions that are also in objects.
+	// latest maps each name to the version that was last passed to Expect. It holds only versions that
+	// are also in objects.
 	latest map[toolscache.ObjectName]*packed.Object
 }
 

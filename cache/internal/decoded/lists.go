@@ -19,17 +19,17 @@ import (
 //     string, whereas a deep copy shares them.
 //   - A search by a client-go lister, which needs all objects decoded to match their labels.
 //
-// So Reads keeps an object that is listed in one of these ways twice between two sweeps. It
-// releases the object when the listing stops, even if Gets go on.
+// To avoid that cost, Reads keeps an object decoded if it is listed in one of these ways twice
+// between two sweeps. It releases the object when the listing stops, even if Gets continue.
 
-// minTextSize is the size from which decoding an object's text costs much more than copying it.
+// minTextSize is the size at which decoding an object's text starts to cost much more than a copy.
 const minTextSize = 4 << 10
 
 // notCharged is the cost of an object that is kept for a lister, to which no budget applies.
 const notCharged = 0
 
-// A List keeps the text that one call of List returns. All Lists together keep no more than the
-// largest of them has returned, because the program has already needed that much memory.
+// A List retains the text that one List call returns. Together, all Lists retain no more than the
+// largest of them has returned, since the program has already needed that much memory.
 //
 // A List is not safe for concurrent use.
 type List struct {
@@ -53,14 +53,14 @@ func (l *List) Add(o *packed.Object, item runtime.Object) {
 		return
 	}
 
-	// A type that embeds another may have inherited its DeepCopyObject.
+	// Check the clone's type, because DeepCopyObject may be promoted from an embedded type.
 	if clone := item.DeepCopyObject(); reflect.TypeOf(clone) == o.Kind.Type {
 		l.reads.keepListed(o, clone, size)
 	}
 }
 
-// ToSearch returns the decoded form of o for the search of a lister. Callers share the result, and
-// no budget applies. It returns nil if o is not worth keeping, and the caller then decodes o itself.
+// ToSearch returns the decoded form of o for a lister's search. Callers share the result, and no
+// budget applies. If o is not worth keeping, it returns nil and the caller must decode o itself.
 func (r *Reads) ToSearch(o *packed.Object) runtime.Object {
 	kept, worthKeeping := r.noteSearched(o)
 	if kept != nil {
@@ -107,7 +107,7 @@ func (r *Reads) noteSearched(o *packed.Object) (kept runtime.Object, worthKeepin
 	return before.decoded, r.mayKeepListed(before, notCharged)
 }
 
-// markListed marks o as listed, and returns what was known of it before. The caller must hold mu.
+// markListed marks o as listed and returns its previous state. The caller must hold mu.
 func (r *Reads) markListed(o *packed.Object) (before use) {
 	before = r.objects[o]
 	if !before.listed {
@@ -138,8 +138,8 @@ func (r *Reads) mayKeepListed(u use, cost int) bool {
 	return u.listed && u.decoded == nil && fits
 }
 
-// isMostlyText reports whether item is the whole of o, is large, and has at least three quarters of
-// its bytes in annotations or in the data of a ConfigMap.
+// isMostlyText reports whether item is the full decoded form of o, is large, and has at least three
+// quarters of its bytes in annotations or ConfigMap data.
 func isMostlyText(o *packed.Object, item runtime.Object) bool {
 	size := o.Size()
 	if size < minTextSize || reflect.TypeOf(item) != o.Kind.Type {

@@ -29,7 +29,7 @@ type continuity struct {
 	lastActivity time.Time
 	// resumedAt is when a watch last began after an interruption. A list clears it.
 	resumedAt time.Time
-	// nextWatchAt is when the latest watch times out, and so when the next one should begin.
+	// nextWatchAt is when the latest watch times out, which is when the next one should begin.
 	nextWatchAt time.Time
 
 	// listCtx is the context that untilNextList returns. It is created on demand.
@@ -66,8 +66,8 @@ func (c *continuity) opened(timeout time.Duration) (direct bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// The end of the previous watch has cleared lastActivity, so any value comes from a list. That
-	// list counts only if it has just finished.
+	// The end of the previous watch cleared lastActivity, so any value must come from a list, which
+	// counts only if it has just finished.
 	if time.Since(c.lastActivity) > maxWatchGap {
 		c.lastActivity = time.Time{}
 	}

@@ -104,7 +104,7 @@ func (h *health) logError(err error) {
 	h.log.Error(err, "Failed to sync the cache for a kind, will retry", "advice", advice(err))
 }
 
-// advice says what to do about a failure of an informer.
+// advice returns a hint on how to fix an informer's failure.
 func advice(err error) string {
 	switch {
 	case errors.As(err, new(transformError)):

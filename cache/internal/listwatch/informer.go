@@ -79,8 +79,8 @@ func (i informer) SetWatchErrorHandlerWithContext(handler toolscache.WatchErrorH
 	})
 }
 
-// SetTransform replaces the scope's transform. Unlike a transform on the client-go informer, that
-// one receives decoded objects, and also applies to live reads.
+// SetTransform replaces the scope's transform. Unlike a transform on the client-go informer, the
+// scope's transform receives decoded objects and also applies to live reads.
 func (i informer) SetTransform(transform toolscache.TransformFunc) error {
 	i.source.scope.Transform = transform
 	if i.source.config.NewInformer != nil {

@@ -81,8 +81,8 @@ func (s *Source) readPage(
 		return metav1.ListMeta{}, err
 	}
 
-	// To save memory, reuse the store's copy of an object that has the same version. That is unsafe
-	// if the list is older than the store, because a restored server hands out versions again.
+	// To save memory, reuse the store's copy of an object that has the same version. That is unsafe if
+	// the list is older than the store, because a restored server reuses versions.
 	sameHistory := ownwrites.AtLeast(list.ResourceVersion, s.Version())
 	for _, item := range list.Items {
 		obj, ok := item.(metav1.Object)

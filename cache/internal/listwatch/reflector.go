@@ -18,8 +18,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// client-go's reflector fills the store. It lists all objects, watches them from the list's
-// resourceVersion on, and starts over when it cannot resume the watch. This file has the three
+// client-go's reflector fills the store. It lists all objects, watches from the list's
+// resourceVersion, and starts over when it cannot resume the watch. This file implements the three
 // functions that a Source gives it: listAll, watch and reflectorFailed.
 //
 // The reflector alone decides when to call them. They add three rules to a plain request:
@@ -82,10 +82,10 @@ func (s *Source) versionToList(requested string) string {
 		return latestState // the server's cache may lack this process's own writes
 	}
 
-	// An older API server reads the latest state from etcd, but a given version from its own cache
-	// of the kind. etcd's version advances with writes to any kind, and that cache's only with writes
-	// to this kind. So if the reflector requests the version of its previous list, the server may
-	// wait in vain for its cache to get there.
+	// If the reflector requests the version of its previous list, ask for the latest state instead. An
+	// older API server reads the latest state from etcd, but serves a specific version from its watch
+	// cache. etcd's version advances with writes to any kind, and the watch cache's only with writes
+	// to this kind, so the server might wait in vain for its cache to reach that version.
 	if previous := s.latestListed.Load(); previous != nil && *previous == requested {
 		return latestState
 	}
@@ -132,8 +132,8 @@ func (s *Source) listCompleted() {
 	s.lists.Add(1)
 	s.continuity.listed()
 
-	// The store has a placeholder for each object that could not be decoded or transformed. The new
-	// list may bring that object in readable form, with the same resourceVersion. Outdate clears the
+	// The store contains a placeholder for each object that could not be decoded or transformed, and
+	// the new list may contain a readable form of that object with the same resourceVersion. Clear the
 	// placeholder's version, so that client-go delivers an update instead of assuming a resync.
 	for _, placeholder := range s.Unreadables() {
 		placeholder.Outdate()
@@ -150,7 +150,7 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 		return nil, s.kindNotFound()
 	}
 
-	// restored is a channel that is closed when the next restore is noticed, which ends this watch.
+	// restored is closed when the next restore is detected, which ends this watch.
 	startsOver := wantsLatest && streamsList
 	restored, err := s.restore.admit(startsOver)
 	if err != nil {
@@ -193,8 +193,8 @@ func (s *Source) requestWatch(ctx context.Context, opts metav1.ListOptions, time
 	return serverWatch, nil
 }
 
-// reflectorFailed is the reflector's error handler. It records every error for the reads that wait,
-// and reports all but the expected removal of a kind.
+// reflectorFailed is the reflector's error handler. It records every error for waiting reads, and
+// also reports it unless it is the expected removal of a kind.
 func (s *Source) reflectorFailed(ctx context.Context, reflector *toolscache.Reflector, err error) {
 	if s.meansKindRemoved(err) {
 		s.health.failedQuietly(err)

@@ -15,14 +15,14 @@ import (
 //   - The kind's CRD was deleted, and its objects with it.
 //   - The CRD has stopped serving this API version, and its objects still exist.
 //
-// Emptying the store sends a delete event for each object. In the second case, an event handler
-// might then clean up after objects that still exist. So NotFound is an ordinary failure, unless
-// the program expects the kind to disappear. It does so for a kind that it has declared optional,
-// and for one that a controller watches only because a reconcile has read it (TrackReads).
+// Emptying the store sends a delete event for each object, so in the second case an event handler
+// might clean up after objects that still exist. NotFound is therefore an ordinary failure unless
+// the program expects the kind to disappear: either it has declared the kind optional, or a
+// controller watches the kind only because a reconcile has read it (TrackReads).
 //
-// NotFound therefore raises two questions. meansKindRemoved says whether it is expected, and so no
-// failure. If it is, mayEmptyStore says whether the handlers may also be sent the delete events.
-// The answers depend on three counts of event handlers:
+// meansKindRemoved decides whether a NotFound error is expected rather than a failure. If it is
+// expected, mayEmptyStore decides whether the handlers may also receive the delete events. Both
+// depend on three counts of event handlers:
 //
 //   - trackingHandlers are those of TrackReads.
 //   - otherHandlers are all the rest.
@@ -41,7 +41,7 @@ func (s *Source) meansKindRemoved(err error) bool {
 		return false
 	}
 
-	// Other handlers cannot be misled if the objects were deleted first, as they are with their CRD.
+	// Other handlers can't be misled if the objects are already gone, as when a CRD is deleted.
 	return s.otherHandlers.Load() == 0 || s.isStoreEmpty()
 }
 

@@ -27,32 +27,32 @@ import (
 
 // A requester builds the list and watch requests of one informer, and decodes the lists.
 //
-// It confines every request to the informer's scope: the namespace, selectors and shard to which
-// the cache's options restrict the kind. So no caller can receive an object that the informer would
-// not hold. The requester knows nothing of the store.
+// It confines every request to the informer's scope (the namespace, selectors and shard to which
+// the cache's options restrict the kind), so that no caller can receive an object that the informer
+// would not hold. The requester is independent of the store.
 type requester struct {
 	config *Config
 	client rest.Interface
 
-	// These fields say what is requested.
+	// These fields describe what is requested.
 	gvk        schema.GroupVersionKind
 	resource   string
 	scope      *Scope
 	namespaced bool
 	namespace  string // metav1.NamespaceAll, unless the scope is limited to one namespace
 
-	// These fields say how it is requested and decoded. format.go has the rules. A packed object
-	// is one that is stored as the server has encoded it, and decoded when it is read.
+	// These fields describe how it is requested and decoded; see format.go for the rules. A packed
+	// object is stored as the server encoded it, and decoded when it is read.
 	noRetries    bool         // client-go must not retry list requests
 	onlyMetadata bool         // request PartialObjectMetadata instead of whole objects
 	onlyJSON     bool         // the objects cannot be read from protobuf
 	packedKind   *packed.Kind // what packed objects decode into; nil if objects are stored decoded
 
-	// newItem returns an empty object into which to decode one from the server.
+	// newItem returns an empty object to decode a server object into.
 	newItem func() runtime.Object
 
-	// The remaining fields serve the step after decoding, which applies the cache's transform to
-	// each object (see prepare.go).
+	// The remaining fields are used after decoding, when the cache's transform is applied to each
+	// object (see prepare.go).
 
 	// changesLabels is set once the transform has changed a label. From then on, the server cannot
 	// evaluate the label selectors of reads.
@@ -155,9 +155,9 @@ func (r *requester) fetchList(ctx context.Context, namespace string, opts metav1
 func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Request {
 	outsideScope := r.namespace != metav1.NamespaceAll && namespace != r.namespace
 	if outsideScope {
-		// The result must be empty, but the caller still needs a resourceVersion from the server. RBAC
-		// may forbid a request in that namespace. So send it to the scope's namespace, with a field
-		// selector for the other one. No object is in both.
+		// The result must be empty, but the caller still needs a resourceVersion from the server, and
+		// RBAC may forbid a request in the other namespace. Send it to the scope's namespace instead,
+		// with a field selector for the other one, which no object can match.
 		matchesNothing := fields.OneTermEqualSelector(store.NamespaceField, namespace)
 		opts.FieldSelector = joinSelectors(opts.FieldSelector, matchesNothing.String())
 		namespace = r.namespace
@@ -179,8 +179,8 @@ func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Req
 func (r *requester) addScopeSelectors(opts *metav1.ListOptions) {
 	if !r.scope.Label.Empty() {
 		joined := joinSelectors(r.scope.Label.String(), opts.LabelSelector)
-		// joinSelectors adds no stray comma, but keeps one that a selector came with. The server
-		// would reject that as an empty term.
+		// joinSelectors never adds a stray comma, but it preserves any that a selector came with, and the
+		// server would reject that as an empty term.
 		opts.LabelSelector = strings.Trim(joined, ",")
 	}
 	opts.FieldSelector = joinSelectors(opts.FieldSelector, r.scope.Field.String())

@@ -15,9 +15,9 @@ import (
 // state.
 var errRestored = apierrors.NewResourceExpired("the API server's resourceVersion went backwards")
 
-// restoreState takes an informer through a restore of the server's storage from a backup. The
-// reflector cannot detect a restore by itself, because the server accepts a watch from a
-// resourceVersion that it has not reached, and just sends nothing.
+// restoreState tracks an informer's recovery after the server's storage is restored from a backup.
+// The reflector cannot detect a restore by itself, because the server accepts a watch from a
+// resourceVersion that it has not reached, and simply sends nothing.
 //
 // There are three steps. First, something unusual such as an interrupted watch raises a suspicion
 // (suspect). Next, the server reports a version older than one seen before, which proves the
@@ -42,7 +42,7 @@ type restoreState struct {
 	staleVersion string
 }
 
-// A restorePhase says how far the informer has recovered from the latest restore.
+// A restorePhase describes how far the informer has recovered from the latest restore.
 type restorePhase int
 
 const (
@@ -65,7 +65,7 @@ func (r *restoreState) storeVersion() string {
 	return version
 }
 
-// checkForNewListLocked ends the phase awaitingList if the store's version has changed. client-go
+// checkForNewListLocked ends the awaitingList phase if the store's version has changed. client-go
 // does not tell us when the store has received a list, so we check whenever the version is read.
 // The phase must end for good, because the restored server may reach staleVersion again.
 func (r *restoreState) checkForNewListLocked(storeVersion string) {
@@ -138,8 +138,8 @@ func (s *Source) SuspectRestore() {
 	s.AskForVersion()
 }
 
-// A restoreCheck uses one request for the server's latest state to find out whether the server was
-// restored from a backup. Its fields are from before that request was sent.
+// A restoreCheck uses one request for the server's latest state to detect a restore from a backup.
+// Its fields capture the state from before that request was sent.
 type restoreCheck struct {
 	source      *Source
 	seenVersion string // the newest version that the process had seen
@@ -155,8 +155,9 @@ func (s *Source) beginRestoreCheck(seenVersion string) restoreCheck {
 	return restoreCheck{source: s, seenVersion: seenVersion, restores: restores, suspicions: suspicions, suspected: suspected}
 }
 
-// finish forces a relist if a restore was suspected, and serverVersion is older than the version
-// that the process had seen. In any case, it clears the suspicions from before the request.
+// finish forces a relist if a restore was suspected and serverVersion is older than the version
+// that the process had seen. Either way, it clears the suspicions that were raised before the
+// request.
 func (c restoreCheck) finish(serverVersion string) {
 	s := c.source
 	defer s.restore.clear(c.suspicions)

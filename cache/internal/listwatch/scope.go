@@ -81,7 +81,7 @@ func InShard(shard sharding.Selector, obj runtime.Object) bool {
 	return matches && err == nil
 }
 
-// Visibility says whether the selectors of an informer let an object into its store.
+// Visibility describes whether an informer's selectors let an object into its store.
 type Visibility int
 
 const (

@@ -7,34 +7,34 @@
 //
 // # The problem
 //
-// Three parties see the API server at different times. A writer gets the response to its write at
-// once. The informer's store learns of the write only when the watch brings its event. A reader
-// that runs in between would not see the write. A live read, that is, a read from the API server,
-// has the same effect as a write: a later read from the store could show an older state.
+// A writer receives the response to its write immediately, but the informer's store learns of the
+// write only when the watch delivers its event. A read in between would not see the write. A live
+// read (a read from the API server) causes the same problem, because a later read from the store
+// could return an older state.
 //
 // # The rule
 //
 // Each write and each live read leaves a [Fact] in a [Ledger]: "at this resourceVersion, this
-// [Selection] had exactly these objects". When a read begins, it takes the facts that concern it,
-// as a [Pending]. The read may then use any [Snapshot], such as the store, that passes one of two
-// tests for each fact:
+// [Selection] had exactly these objects". When a read begins, it collects the relevant facts in a
+// [Pending]. The read may then use any [Snapshot], such as the store, that passes one of two tests
+// for each fact:
 //
 //   - The snapshot has reached the fact's version. It then includes the write, or whatever has
 //     replaced it since.
 //   - The snapshot is older, but agrees with the fact in everything that the read returns.
 //
-// For example, the store is at version 90, and a reconciler creates the ConfigMap a, which gets
-// version 100. The fact is "at 100, the name a had the object of version 100". A Get of b is not
-// concerned. A Get of a must wait for the event. A List of the ConfigMaps with a label that a lacks
-// may use the store at once, because its result is the same with and without a.
+// For example, suppose the store is at version 90 and a reconciler creates ConfigMap "a" at version
+// 100. The fact is that at version 100, "a" existed with that version. A Get of "b" is unaffected,
+// but a Get of "a" must wait for the event. A List by a label that "a" lacks may use the store
+// right away, because its result is the same with or without "a".
 //
 // # When a fact is removed
 //
 // Facts are never weighed against each other, so their order does not matter. A fact is removed
-// when the store has reached its version. It is also removed when a newer fact describes all of its
-// objects. The request behind the newer fact must have begun after the older fact was recorded. If
-// two requests overlap, nobody knows which of them the server handled first, so both facts stay.
+// when the store has reached its version, or when a newer fact describes all of its objects. In the
+// second case, the request behind the newer fact must have begun after the older fact was recorded.
+// If two requests overlap, we can't tell which one the server handled first, so both facts stay.
 //
-// Two cases cannot wait for a version. After the server was restored from a backup, [Ledger.Reset]
-// replaces all facts. And if a server's versions are not numbers, its facts expire.
+// In two cases, a fact can't wait for a version. After the server is restored from a backup,
+// [Ledger.Reset] replaces all facts. If a server's versions are not numbers, its facts expire.
 package ownwrites

@@ -28,13 +28,13 @@ const (
 	// Unknown says that any selected object may have changed, for example because the response to a
 	// write was lost.
 	Unknown
-	// MaybeCreated says that there may be a new object whose name nobody knows: the response to a
-	// Create with generateName was lost. No Get can ask for that object, so the fact concerns only
+	// MaybeCreated says that there may be a new object with an unknown name, because the response to a
+	// Create with generateName was lost. No Get can ask for that object, so the fact affects only
 	// lists.
 	MaybeCreated
 )
 
-// Object is an object of a fact. Only its version is compared.
+// Object is an object that a fact refers to. Only its version is compared.
 type Object interface{ GetResourceVersion() string }
 
 // Fact is something that the process knows about the server. Its fields must not change once it is
@@ -74,8 +74,8 @@ func (f *Fact) learnVersion(version string) {
 // Replaced reports whether a live read has taken the fact's place.
 func (f *Fact) Replaced() bool { return f.replacedBy.Load() != nil }
 
-// replaces reports whether f, the result of a live read, says what has become of all objects of an
-// older fact. The older fact is then no longer needed.
+// replaces reports whether f, the result of a live read, accounts for all objects of an older fact,
+// which is then no longer needed.
 func (f *Fact) replaces(old *Fact) bool {
 	if !f.covers(old.Selection) {
 		return false
@@ -83,10 +83,9 @@ func (f *Fact) replaces(old *Fact) bool {
 
 	for key := range old.Objects {
 		if f.Labels != nil && f.Objects[key] == nil {
-			// The live read selected by labels, and did not return this object. So f says only that
-			// the object does not match now. A store from before the older write may agree with
-			// that too, because the object may not have matched then either. Such a store would
-			// pass the test of f although it lacks the write, so the older fact must stay.
+			// Keep the older fact. The live read selected by labels and did not return this object, so f
+			// says only that the object doesn't match now. It may not have matched before the older write
+			// either, so a store that lacks that write could still agree with f.
 			return false
 		}
 	}
@@ -99,9 +98,9 @@ func (f *Fact) IsKnown() bool { return f.Claim != Unknown && f.Claim != MaybeCre
 // unconfirmedAt returns the fact that a snapshot of the given version must still agree with, or nil
 // if the snapshot is new enough.
 //
-// A live read may have replaced f since a reader took it, and a later live read may have replaced
-// that one. The snapshot is new enough if it has reached any fact of this chain. Otherwise the last
-// fact of the chain counts.
+// A live read may have replaced f since a reader took it, and may itself have been replaced by a
+// later one. The snapshot is new enough if it has reached any fact in this chain. Otherwise it must
+// agree with the last.
 func (f *Fact) unconfirmedAt(version string) *Fact {
 	for !AtLeast(version, f.Version()) {
 		next := f.replacedBy.Load()
@@ -130,8 +129,8 @@ func (f *Fact) agrees(key string, got metav1.Object, version string) bool {
 	case got == nil:
 		return false
 	case f.Claim == Deleting:
-		// The snapshot still has the object. That is right only if it shows the object as
-		// terminating, after the deletion.
+		// The snapshot still contains the object, which is correct only if it shows a terminating version
+		// from after the deletion.
 		return Older(want.GetResourceVersion(), got.GetResourceVersion()) && Lingers(got)
 	}
 	return got.GetResourceVersion() != "" && got.GetResourceVersion() == want.GetResourceVersion()
@@ -149,8 +148,7 @@ func Lingers(obj metav1.Object) bool {
 	return len(obj.GetFinalizers()) > 0 || hasGracePeriod
 }
 
-// AtLeast reports whether both resourceVersions are numbers, and the first is the same as the other
-// or newer.
+// AtLeast reports whether both resourceVersions are numbers and version is not older than other.
 func AtLeast(version, other string) bool {
 	if version == "" || other == "" {
 		return false // common, and the comparison would allocate an error
@@ -159,7 +157,7 @@ func AtLeast(version, other string) bool {
 	return err == nil && order >= 0
 }
 
-// Older reports whether both resourceVersions are numbers, and the first is older than the other.
+// Older reports whether both resourceVersions are numbers and version is older than other.
 func Older(version, other string) bool { return version != other && AtLeast(other, version) }
 
 // IsNumber reports whether a resourceVersion can be ordered. Those of some aggregated API servers

@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// An informer's store lags behind the API server. So the process can know more than the store: from
-// the response to a write, or from a live read, which is a read sent to the server. Each such piece
-// of knowledge is a Fact, and the Ledger holds it until the store has caught up. For example:
+// An informer's store lags behind the API server, so the process can know more than the store does,
+// either from the response to a write or from a live read (a read sent to the server). Each piece
+// of that knowledge is a Fact, which the Ledger holds until the store has caught up. For example:
 //
 //  1. The store is at resourceVersion 90. A Create returns version 100, and RecordWrite adds a fact.
 //  2. A Get of the new object receives that fact from Pending, and waits on Changed.
 //  3. The store applies the event with version 100. ObserveEvent removes the fact, and wakes the Get.
 //
-// If the event is late, the Get makes a live read. RecordLiveRead then puts the response in the
-// place of the fact, and RecentLiveReads offers it to other reads. The fact for such a response has
-// the claim Listed, even if it is about one object.
+// If the event is late, the Get performs a live read. RecordLiveRead then replaces the fact with
+// the response, and RecentLiveReads offers the response to other reads. The fact for a live read
+// always claims Listed, even if it is about a single object.
 //
 // Waiting reads keep pointers to their facts. To reach those reads, the ledger updates a fact in
 // place, atomically, in two cases: a fact without a version learns one from a later response, and a
@@ -30,9 +30,9 @@ const (
 	// maxLiveReadAge is how long the result of a live read may answer other reads.
 	maxLiveReadAge = time.Minute
 
-	// maxUnorderedAge is how long the facts of a write are kept if the server's resourceVersions
-	// are not numbers, as with some aggregated API servers. Nobody can tell when the store has
-	// reached such a version, so the facts expire instead.
+	// maxUnorderedAge is how long the facts of a write are kept if the server's resourceVersions are
+	// not numbers, as with some aggregated API servers. There is no way to tell when the store has
+	// reached a non-numeric version, so the facts expire instead.
 	maxUnorderedAge = 5 * time.Minute
 )
 
@@ -89,8 +89,8 @@ func (l *Ledger) RecordWrite(f *Fact, version string, priorFacts Pending) {
 
 	for _, old := range priorFacts.facts {
 		if f.IsSingle() && old.key == f.key {
-			// A waiting read may still hold the old fact. Make sure that the fact has a version, or
-			// the store could never reach it.
+			// A waiting read may still hold the old fact, so make sure that it has a version for the store
+			// to reach.
 			old.learnVersion(version)
 			l.removeLocked(old)
 		}
@@ -128,7 +128,7 @@ func (l *Ledger) RecordLiveRead(objects map[string]Object, version string, prior
 }
 
 // RecentLiveReads returns the results of live reads that can answer a read of s. While the watch is
-// late, a read may try these as its [Snapshot], and need not ask the API server again.
+// late, a read can try these as its [Snapshot] instead of asking the API server again.
 func (l *Ledger) RecentLiveReads(s Selection) []*Fact {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,7 +150,7 @@ func (f *Fact) canAnswer(s Selection, storeVersion string) bool {
 	return isRecentLiveRead && isNewEnough && f.covers(s)
 }
 
-// Changed returns a channel that is closed when a read that was behind should look again.
+// Changed returns a channel that is closed when a read that was behind should retry.
 func (l *Ledger) Changed() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -215,10 +215,10 @@ func (f *Fact) isComparableWith(storeVersion string) bool {
 	return version == NoVersion || IsNumber(version)
 }
 
-// Reset is for an API server that was restored from a backup. The facts may then describe writes
-// that the server has lost, with versions that it will give out again. So Reset replaces all of
-// them by one fact: anything may have changed. The store must report no version until it has been
-// filled again.
+// Reset replaces all facts with a single one, which says that anything may have changed. Call it
+// after the API server was restored from a backup, when the facts may describe writes that the
+// server has lost, with versions that it will reuse. The store must report no version until it has
+// been refilled.
 func (l *Ledger) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -230,12 +230,13 @@ func (l *Ledger) Reset() {
 	l.wakeLocked()
 }
 
-// addLocked records a fact, unless the store has reached its version already.
+// addLocked records a fact, unless the store has already reached its version.
 //
 // The order matters, because the writer races with the informer. The informer applies an event to
-// the store, and then may skip ObserveEvent if Len is 0. The writer counts the fact here, and then
-// looks at the store. So at least one of them sees what the other has done, and removes the fact.
-// In the opposite order, both could miss it, and the fact would stay until the next Prune.
+// the store and then may skip ObserveEvent if Len is 0, while the writer counts the fact here and
+// then checks the store. At least one of them therefore sees what the other has done and removes
+// the fact. In the opposite order, both could miss it, and the fact would remain until the next
+// Prune.
 func (l *Ledger) addLocked(f *Fact, version string) {
 	f.recordedAt = time.Now()
 	f.learnVersion(version)

@@ -13,8 +13,8 @@ import (
 // 100, the object a existed". A read must not return anything older. This file decides whether a
 // snapshot, which is usually the informer's store, is good enough for one read.
 //
-// A snapshot that has reached a fact's version confirms the fact. An older snapshot will do too,
-// unless the difference would show in the result. It can show in two ways:
+// A snapshot that has reached a fact's version confirms the fact. An older snapshot is acceptable
+// too, unless the difference would be visible in the result, which can happen in two ways:
 //
 //   - The result lacks an object that was created or updated (Check.Missing).
 //   - The result has an object that has since been updated or deleted (Check.Outdated).
@@ -24,16 +24,16 @@ import (
 // For an object that is being deleted, it must show the deletion: the object is gone or
 // terminating.
 
-// Pending holds the facts that concerned a selection when a read or write began. Later facts are
-// not added, so a stream of writes cannot keep a read waiting.
+// Pending holds the facts that were relevant to a selection when a read or write began. Later facts
+// are not added, so a stream of writes cannot starve a read.
 type Pending struct {
 	selection Selection
 	facts     []*Fact
 }
 
 // Snapshot is a state of the server as one read sees it: the store, or the result of a live read.
-// The store keeps getting events, so a later call of a method may see a newer state than an earlier
-// call, but never an older one.
+// The store keeps receiving events, so a later method call may see a newer state than an earlier
+// one, but never an older state.
 type Snapshot interface {
 	// Version returns the resourceVersion that the snapshot has reached, or NoVersion.
 	Version() string
@@ -41,7 +41,7 @@ type Snapshot interface {
 	Get(key string) metav1.Object
 }
 
-// addRelevant adds those of the facts that concern p's selection.
+// addRelevant adds the facts that affect p's selection.
 func (p *Pending) addRelevant(facts []*Fact) {
 	for _, f := range facts {
 		if f.Claim == MaybeCreated && p.selection.IsSingle() {
@@ -67,9 +67,9 @@ type Check struct {
 	unconfirmed []*Fact // the facts that this version has not reached
 }
 
-// Check begins to check a snapshot against the facts. It must be called before the read, because
-// the store keeps changing: only an object that is read later is sure to be as new as the checked
-// version.
+// Check starts checking a snapshot against the facts. It must be called before the read, because
+// the store keeps changing, and only objects that are read afterwards are sure to be at least as
+// new as the checked version.
 func (p Pending) Check(s Snapshot) Check {
 	version := s.Version()
 	return Check{selection: p.selection, snapshot: s, version: version, unconfirmed: p.factsToCheck(version)}
@@ -95,9 +95,9 @@ func (p Pending) factsToCheck(version string) []*Fact {
 	return unconfirmed
 }
 
-// Missing returns the facts with an object that the read may have to return, but that the snapshot
-// lacks. maySelect reports whether the read may return an object of a fact, and must return true if
-// it is in doubt.
+// Missing returns the facts about objects that the read may have to return but the snapshot lacks.
+// maySelect reports whether the read may return one of a fact's objects, and must return true when
+// in doubt.
 func (c Check) Missing(maySelect func(key string, obj Object) bool) (behind []*Fact) {
 	for _, f := range c.unconfirmed {
 		if c.mayMissObjectOf(f, maySelect) {
@@ -151,8 +151,8 @@ func (f *Fact) allowsResult(result map[string]metav1.Object, version string) boo
 	return true
 }
 
-// Newest returns the newest of the given version and those of the facts. A server whose latest
-// state is older has lost data.
+// Newest returns the newest among version and the versions of the facts. If a server's latest state
+// is older than that, the server has lost data.
 func (p Pending) Newest(version string) string {
 	for _, f := range p.facts {
 		if Older(version, f.Version()) {
@@ -167,9 +167,9 @@ func (p Pending) LacksVersions() bool {
 	return slices.ContainsFunc(p.facts, func(f *Fact) bool { return f.Version() == NoVersion })
 }
 
-// LearnVersion gives a version to the facts that have none, such as those of deletions. The server
-// must have reported the version as its latest after p was taken. Every state from that version on
-// then includes the facts.
+// LearnVersion assigns a version to the facts that lack one, such as deletions. The server must
+// have reported the version as its latest after p was taken, which guarantees that every state from
+// that version on includes the facts.
 func (p Pending) LearnVersion(version string) {
 	for _, f := range p.facts {
 		f.learnVersion(version)

@@ -37,14 +37,14 @@ func OfKey(key string) Selection {
 	return One("", key)
 }
 
-// Key returns the store's key for a selection that [One] made, and "" for all others.
+// Key returns the store's key for a selection created by [One], and "" for any other.
 func (s Selection) Key() string { return s.key }
 
-// IsSingle reports whether [One] made the selection. Any other selection is a set of objects.
+// IsSingle reports whether [One] created the selection. Any other selection is a set of objects.
 func (s Selection) IsSingle() bool { return s.key != "" }
 
-// overlaps reports whether an object can be in both selections at some time. Labels can change, so
-// they do not count.
+// overlaps reports whether an object could ever be in both selections. It ignores labels, because
+// they can change.
 func (s Selection) overlaps(other Selection) bool {
 	agree := func(a, b string) bool { return a == b || a == "" || b == "" }
 	return agree(s.Namespace, other.Namespace) && agree(s.Name, other.Name)
@@ -74,9 +74,9 @@ func (s Selection) has(obj metav1.Object) bool {
 	return s.hasName(obj.GetNamespace(), obj.GetName()) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.GetLabels())))
 }
 
-// ValidLabels returns those requirements of a selector that an API server accepts, or nil if there
-// are none. A cached List accepts keys and values that no label can have, but the server would
-// reject a live read with them.
+// ValidLabels returns the requirements of a selector that an API server accepts, or nil if there
+// are none. A cached List accepts keys and values that are not valid in a label, but the server
+// would reject a live read that used them.
 func ValidLabels(selector labels.Selector) labels.Selector {
 	requirements, _ := selector.Requirements()
 	valid := slices.DeleteFunc(slices.Clone(requirements), func(r labels.Requirement) bool {

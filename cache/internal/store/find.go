@@ -37,7 +37,7 @@ func (s *Store) findWithoutCursor(q *Query) ([]Item, error) {
 	return s.Filter(candidates, rest)
 }
 
-// Filter returns those objects that a query selects.
+// Filter returns the objects that q selects.
 func (s *Store) Filter(objects []any, q *Query) ([]Item, error) {
 	found := make([]Item, 0, len(objects))
 	for _, obj := range objects {

@@ -25,7 +25,7 @@ func KeyOf(obj any) string {
 	return key
 }
 
-// VersionOf returns the resourceVersion of an object, empty for nil.
+// VersionOf returns the resourceVersion of an object, or "" for nil.
 func VersionOf(obj any) string {
 	if m, err := meta.Accessor(obj); err == nil {
 		return m.GetResourceVersion()
@@ -49,8 +49,8 @@ func Decoded(stored any) (any, error) {
 	return stored, nil
 }
 
-// Unpack is like Decoded, but decodes a packed object into a new object that the caller owns, which
-// isCopy reports. It returns nil if the object cannot be decoded.
+// Unpack is like Decoded, but decodes a packed object into a new object that the caller owns, in
+// which case isCopy is true. It returns nil if the object cannot be decoded.
 func Unpack(stored any) (obj metav1.Object, isCopy bool) {
 	if o, ok := stored.(*packed.Object); ok {
 		target := reflect.New(o.Kind.Type.Elem()).Interface().(runtime.Object)

@@ -30,8 +30,8 @@ const (
 	cursorIndex = "wherry:cursors"
 )
 
-// cursors lets a paginated List continue where it stopped, without scanning and sorting the
-// unordered store for each page. Cursors are only an optimization, and never change a result.
+// cursors lets a paginated List continue where it left off, without scanning and sorting the
+// unordered store for each page. Cursors are only an optimization and never change a result.
 type cursors struct {
 	// pageMu is held while a page is read. It guards indexed, and the keys of all cursors.
 	pageMu  sync.Mutex
@@ -86,8 +86,8 @@ func (s *Store) nextPage(q *Query) (_ []Item, ok bool) {
 // firstMatches looks up keys in order, and returns the first q.limit+1 objects that q selects.
 func (s *Store) firstMatches(keys []string, q *Query) (found []Item, err error) {
 	for len(keys) > 0 && len(found) <= q.limit {
-		// Fetch as many objects as are still missing. Adding 1 last avoids an overflow if the limit
-		// is the largest int.
+		// Fetch as many objects as are still missing. Add the 1 last, to avoid an overflow if the limit
+		// is math.MaxInt.
 		n := min(len(keys)-1, q.limit-len(found)) + 1
 		objects := make([]any, 0, n)
 		for _, key := range keys[:n] {

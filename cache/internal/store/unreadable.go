@@ -19,10 +19,10 @@ type Unreadable struct {
 	metav1.PartialObjectMetadata
 	// Err is what reads of the object return.
 	Err error
-	// TransformFailed says that the transform is the cause.
+	// TransformFailed is true if the transform caused the error.
 	TransformFailed bool
-	// Partial is as much of the object as is available. Handlers must learn of the deletion even of
-	// an unreadable object, and receive Partial if they have never seen a readable version.
+	// Partial holds as much of the object as is available. Handlers must be told of a deletion even if
+	// the object is unreadable, and they receive Partial if they have never seen a readable version.
 	Partial runtime.Object
 
 	outdated atomic.Bool
@@ -32,9 +32,9 @@ type Unreadable struct {
 // store receives the new list.
 func (u *Unreadable) Outdate() { u.outdated.Store(true) }
 
-// GetResourceVersion returns the object's resourceVersion, or "" after Outdate. The new list may
-// contain the object in readable form, but with the same version. client-go treats an update
-// between equal versions as a resync, which it does not deliver to every handler.
+// GetResourceVersion returns the object's resourceVersion, or "" after Outdate. Clearing it matters
+// because the new list may contain a readable form of the object with the same version, and
+// client-go treats an update between equal versions as a resync, which not every handler receives.
 func (u *Unreadable) GetResourceVersion() string {
 	if u.outdated.Load() {
 		return ""

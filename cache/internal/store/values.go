@@ -5,8 +5,8 @@ package store
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// FieldValues returns the values of an object in the index on a field. known is false if there is
-// no such index, or if its function fails.
+// FieldValues returns the values under which the index on field holds obj. known is false if there
+// is no such index or its function fails.
 func (s *Store) FieldValues(obj metav1.Object, field string) (values []string, known bool) {
 	_, function := s.indexOn(field)
 	if function == nil {

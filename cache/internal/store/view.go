@@ -16,8 +16,8 @@ import (
 // View returns the store as client-go's listers expect it: with decoded objects, and without the
 // cache's own indexes.
 //
-// Objects that are searched repeatedly stay decoded in kept, but only once started is closed.
-// Before the cache is started, nothing would release them.
+// Objects that are searched repeatedly stay decoded in kept, but only after started is closed,
+// because nothing would release them before the cache has started.
 func (s *Store) View(kept *decoded.Reads, started <-chan struct{}) toolscache.Indexer {
 	return view{Indexer: s.inner, store: s, kept: kept, started: started}
 }
@@ -100,7 +100,7 @@ func (v view) decodeAll(objects []any, err error) ([]any, error) {
 	return slices.DeleteFunc(objects, func(obj any) bool { return obj == nil }), err
 }
 
-// useKept records a search, and replaces each of its packed objects that is kept in decoded form.
+// useKept records a search, and replaces each packed object with its decoded form if that is kept.
 func (v view) useKept(searched []any) {
 	select {
 	case <-v.started:

@@ -23,11 +23,11 @@ import (
 //	body:       {"metadata": {"name": "web", "labels": {"app": "web"}}, "data": {"k": "v"}}
 //	field set:  {"f:metadata": {"f:labels": {"f:app": {}}}, "f:data": {"f:k": {}}}
 //
-// So an apply is in effect if the object has the body's values, and the field set lists the body's
-// fields and no others. comparison.sameFields checks both. This file prepares its input, and deals
-// with the fields that nobody owns, such as the name above. As in that method, want is a part of
-// the body, and have is the same part of the object. The type owners holds the field sets for that
-// part: ours is the set of the applying manager, and others are those of all other entries.
+// An apply is therefore in effect if the object has the body's values and the field set lists
+// exactly the body's fields. comparison.sameFields checks both. This file prepares its input and
+// handles the fields that nobody owns, such as the name above. As in that method, want is a part of
+// the body and have is the corresponding part of the object. The owners type holds the field sets
+// for that part: ours belongs to the applying manager, and others come from all other entries.
 
 // metadataElement is the key of an object's metadata in a field set.
 const metadataElement = "f:metadata"
@@ -75,8 +75,8 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
 // dropMetadata removes f:metadata from our field set, once its fields have been compared.
 func (o *owners) dropMetadata(metadataOwners owners) {
 	if metadataOwners.count() == 0 {
-		// If there is an empty f:metadata, the apply would remove it, and so change managedFields.
-		// Keep it, so that the field set does not match the body.
+		// Keep an empty f:metadata, so that the field set doesn't match the body. The apply would remove
+		// it and thereby change managedFields.
 		return
 	}
 	o.ours = slices.DeleteFunc(o.ours, isMetadataElement)
@@ -85,7 +85,7 @@ func (o *owners) dropMetadata(metadataOwners owners) {
 func isMetadataElement(element rawjson.Member) bool { return string(element.Name) == metadataElement }
 
 // decodeBody returns the body of w as a map from which the caller may delete keys. ok is false if
-// the body is not JSON, or has a key twice.
+// the body is not JSON or has a duplicate key.
 func decodeBody(w *Write) (body object, ok bool) {
 	if w.Tree != nil {
 		return maps.Clone(w.Tree), true
@@ -134,8 +134,8 @@ func (c comparison) sameMetadata(metadataOwners owners, want object, have value.
 		return false
 	}
 
-	// These fields identify the object or are preconditions, so no field set lists them. One that
-	// differs is not dropped, and makes sameFields fail.
+	// These fields identify the object or are preconditions, so no field set lists them. If one of
+	// them differs, it is not dropped, which makes sameFields fail.
 	wantMetadata = maps.Clone(wantMetadata)
 	c.dropEqual(wantMetadata, haveMetadata, "name", "namespace", "uid", "resourceVersion")
 	return c.sameFields(metadataOwners, wantMetadata, haveMetadata)
@@ -149,8 +149,8 @@ func (c comparison) sameMetadata(metadataOwners owners, want object, have value.
 //
 // A fieldRef is owned and compared as a whole, so without the default these two never match.
 //
-// The server compares them before it fills in the default, and so takes the apply for a change. The
-// value ends up the same, but managedFields can change in two ways, which must both be ruled out:
+// The server compares them before it fills in the default, so it treats the apply as a change. The
+// value ends up the same, but managedFields can change in two ways, and we must rule out both:
 //
 //   - Other managers lose the fieldRef. That cannot happen if only one manager owns fieldRefs.
 //   - The entry of w gets a new time, which moves it behind the other applies. That cannot happen
@@ -170,8 +170,8 @@ func countFieldRefOwners(entries []metav1.ManagedFieldsEntry) int {
 	return count
 }
 
-// hasPodSpecs reports whether group is a built-in API group with pods or pod templates. Only there
-// is the default of a fieldRef known.
+// hasPodSpecs reports whether group is a built-in API group with pods or pod templates. We know the
+// default of a fieldRef only for those groups.
 func hasPodSpecs(group string) bool {
 	const coreGroup = ""
 	return group == coreGroup || group == "apps" || group == "batch"

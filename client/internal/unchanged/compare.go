@@ -119,9 +119,9 @@ func (c comparison) same(o owners, want any, have value.Value) bool {
 		return false
 	}
 	if o.ownsAsLeaf() {
-		// A leaf is normally an atomic value, which the manager owns as a whole. But if others own
-		// parts of it, it is not atomic. The manager has then last applied an empty value, and this
-		// apply would make it a co-owner of those parts.
+		// A leaf is normally an atomic value that the manager owns as a whole. If others own parts of it,
+		// though, it is not atomic: the manager last applied an empty value, and this apply would make it
+		// a co-owner of those parts.
 		return !o.othersOwnParts() && c.isEqual(want, have)
 	}
 
@@ -148,8 +148,8 @@ func (c comparison) sameFields(o owners, want object, have value.Value) bool {
 	return len(want) == o.count()
 }
 
-// withDefaultAPIVersion returns a fieldRef that has only a fieldPath as the server stores it, with
-// the apiVersion "v1". It returns a fieldRef with any other number of fields unchanged.
+// withDefaultAPIVersion adds the default apiVersion "v1" to a fieldRef that has only a fieldPath,
+// as the server does. A fieldRef with any other number of fields is returned unchanged.
 func withDefaultAPIVersion(fieldRef any) any {
 	fields, _ := fieldRef.(object)
 	if len(fields) != 1 {
@@ -158,7 +158,7 @@ func withDefaultAPIVersion(fieldRef any) any {
 	return object{"apiVersion": "v1", "fieldPath": fields["fieldPath"]}
 }
 
-// maxItems is the length of the longest list that is compared. Comparing takes quadratic time.
+// maxItems limits the length of the lists that are compared, because comparing is quadratic.
 const maxItems = 256
 
 // An item is an entry of a list in the cached object.

@@ -17,18 +17,18 @@ import (
 
 // hidesNewTime reports whether w is an apply that may have left obj unchanged only because it came
 // within a second of an earlier write. The server updates the timestamp in managedFields whenever
-// it has to rewrite a value, but those timestamps have whole seconds. So the same apply could
-// change the object a second later.
+// it has to rewrite a value, but only with one-second resolution, so the same apply could change
+// the object a second later.
 func hidesNewTime(w *Write, obj metav1.Object) bool {
 	return w.isApply() && slices.ContainsFunc(obj.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Time != nil && w.Began.Sub(entry.Time.Time) < time.Second
 	})
 }
 
-// mayHideValues reports whether the values in obj may differ from those on the server. That can
-// happen with a typed custom resource, because the server does not use its Go type. The type can
-// omit a false, or turn 60s into 1m0s. Comparing an apply with such an object is reliable only if
-// the same apply was sent before.
+// mayHideValues reports whether the values in obj may differ from those on the server. This can
+// happen with a typed custom resource, because the server does not use its Go type, which can omit
+// a false value or turn 60s into 1m0s. Comparing an apply with a typed custom resource is therefore
+// reliable only if the same apply was sent before.
 func mayHideValues(w *Write, obj metav1.Object) bool {
 	return apiutil.FormOf(obj) != apiutil.Unstructured && !apiutil.SpeaksProtobuf(w.Kind)
 }

@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// This file describes a write, and reduces it to the hashes by which a Memory recognizes it later.
-// A Memory has an entry for each written object, so it keeps neither names nor bodies.
+// This file describes a write and reduces it to the hashes by which a Memory recognizes it later. A
+// Memory has an entry for each written object, so it stores hashes instead of names and bodies.
 
 // A Target identifies a series of similar writes: those to one object or subresource, by one field
 // manager, with one content type.
@@ -61,8 +61,8 @@ type targetKey uint64
 
 func (t Target) key() targetKey { return targetKey(maphash.Comparable(seed, t)) }
 
-// A writeType is the hash of a write without its body, and without the name and namespace of its
-// object. All merge patches of pods by one manager with the same options have one type.
+// A writeType is the hash of a write without its body or its object's name and namespace. For
+// example, all merge patches of pods by one manager with the same options share a type.
 type writeType uint64
 
 func (w *Write) writeType() writeType {
@@ -80,7 +80,7 @@ func stateOf(obj metav1.Object) objectState {
 	return objectState(maphash.Comparable(seed, version))
 }
 
-// hash returns a hash of the body and the query, which tells apart the writes to one target.
+// hash returns a hash of the body and the query, which distinguishes writes to the same target.
 func (w *Write) hash() uint64 {
 	return maphash.Bytes(seed, w.Body) ^ hashJSON(w.Tree) ^ maphash.String(seed, w.Query)
 }
@@ -93,7 +93,7 @@ func hashJSON(node any) uint64 {
 		return maphash.String(seed, node)
 
 	case map[string]any:
-		// A sum does not depend on the order of the fields.
+		// Use a sum, so that the order of the fields doesn't matter.
 		var sum uint64
 		for name, value := range node {
 			sum += hashPair(maphash.String(seed, name), hashJSON(value))
@@ -101,7 +101,7 @@ func hashJSON(node any) uint64 {
 		return hashPair('{', sum)
 
 	case []any:
-		// A chain does depend on the order of the items.
+		// Chain the hashes, so that the order of the items does matter.
 		var chain uint64
 		for _, item := range node {
 			chain = hashPair(chain, hashJSON(item))
@@ -109,7 +109,7 @@ func hashJSON(node any) uint64 {
 		return hashPair('[', chain)
 
 	default:
-		// The inverted bits set a number, a boolean or null apart from a string with its text.
+		// Invert the bits to distinguish a number, a boolean or null from a string with the same text.
 		return ^maphash.String(seed, fmt.Sprint(node))
 	}
 }
