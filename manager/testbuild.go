@@ -34,8 +34,8 @@ func (o *Options) adaptToTest(config *rest.Config) error {
 	o.Metrics.SecureServing = false
 	o.Metrics.FilterProvider = nil
 
-	// Only one manager at a time gets the ports. While the first is running, a second serves nothing,
-	// and its controllers appear in the first one's metrics.
+	// Only one manager at a time gets the ports. A second one that is created before the first has
+	// stopped serves nothing, and its controllers appear in the first one's metrics.
 	const disabled = "0"
 	o.PprofBindAddress = disabled
 	o.HealthProbeBindAddress = disabled

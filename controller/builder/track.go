@@ -18,7 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-// TrackReads reconciles a key again whenever something that its last reconcile read changes. It
+// TrackReads reconciles a key again after a change to something that its last reconcile read. It
 // tracks the reads made with the manager's client and the reconcile's context, including a Get that
 // found nothing and objects that enter or leave the result of a List. Events for the key's own
 // object and its children are still governed by For and Owns and their predicates. To filter other

@@ -48,8 +48,8 @@ func Read() Settings {
 }
 
 // TakePorts claims the probe and metrics ports, and reports whether the caller may listen on them.
-// Only the first call in a process succeeds. The claim is recorded in the environment so that child
-// processes respect it too.
+// Once a call has succeeded, later calls fail until [ReleasePorts] is called. The claim is recorded
+// in the environment so that child processes respect it too.
 func TakePorts() bool {
 	if os.Getenv(portsTakenVariable) != "" {
 		return false

@@ -13,8 +13,8 @@ import (
 const unfinishedHint = "an extra reconcile changed %s; if the reconciler relies on its status update to trigger the next reconcile, " +
 	"continue in the same reconcile, or remove IgnoreOwnStatus or the predicate that drops this event"
 
-// hintAtUnfinished adds a hint for each object whose status was changed by writes, which come from
-// orderPlan's extra reconciles after a step.
+// hintAtUnfinished adds a hint for each object whose status was changed by orderPlan's extra
+// reconciles after a step. writes holds the requests that those reconciles sent.
 //
 // Such a change suggests that the reconciler stopped halfway and relies on a reconcile that may
 // never come in a cluster. It is only a hint, because so many reconciles may instead have exhausted

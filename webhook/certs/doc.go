@@ -7,8 +7,8 @@
 // election.
 //
 // The operator's role must grant get, create and update on the Secret, and get and patch on those
-// webhook configurations and CRDs. If it also grants watch on the latter, a removed CA is restored
-// immediately rather than within ten seconds.
+// webhook configurations and CRDs. If it also grants watch on the configurations and CRDs, a
+// removed CA is restored immediately rather than within ten seconds.
 //
 // Be aware that permission to patch a mutating webhook configuration is nearly equivalent to
 // administrator access, because its holder can add a webhook that modifies any object. An operator

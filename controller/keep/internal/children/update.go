@@ -90,7 +90,8 @@ func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructu
 // deleted.
 func (a *attempt) lockFor(current client.Object) string {
 	// Applying a retained child adds no owner reference, so the lock is needed only if changes are
-	// recorded for OnChange. After a stale read, someone else's write would be reported as ours.
+	// recorded for OnChange. Without it, a stale read could make us report someone else's write as
+	// ours.
 	mayMisreportChange := a.writer.changes != nil && a.fromCache
 	if a.rules.Retain && !mayMisreportChange {
 		return noLock
