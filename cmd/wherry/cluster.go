@@ -129,7 +129,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 		finder = filepath.Join(o.Checkout, "bin", filepath.Base(finder))
 	}
 
-	// Build the finder once per version. A checkout can change, so there it is always rebuilt.
+	// Build the finder once per version, but every time for a checkout, whose code can change.
 	if _, err := os.Stat(finder); err != nil || o.Checkout != "" {
 		_, _ = fmt.Fprintln(progress, "looking for Wherry's API server binary", o)
 		if err := buildFinder(ctx, o, finder); err != nil {

@@ -86,7 +86,7 @@ stored in hack/scaffold.txtar, which is compressed so that a project-wide search
 replace cannot change it by accident.
 
 A project created before 0.16.0 keeps the two-minute waits and the lenient readSample in
-its tests. For the current versions, see test/e2e/e2e_test.go in examples/operator.
+its tests. For the newer test setup, see test/e2e/e2e_test.go in examples/operator.
 
 After the merge, the command checks the result:
 

@@ -96,14 +96,14 @@ leaves storedVersions unchanged.
 
 A retired version that remains in managed fields breaks server-side apply, and one that
 remains in an owner reference keeps the child from being deleted with its owner. Because any
-object can have an owner reference, the command lists every resource in the cluster, and
-also reads the CRD of each kind that has several versions. It warns about any resource that
+object can have an owner reference, the command lists every resource in the cluster. It
+also reads the CRD of each kind that has several versions, and warns about any resource that
 it cannot check. If you lack a permission, rerun the command as a cluster administrator. If
 it runs out of time, raise --timeout.
 
 A version that is still served and was never stored counts as old only if it is
-deprecated. Before you retire one, add the +kubebuilder:deprecatedversion marker to its
-Go type, deploy, and run this command.` + versionSteps,
+deprecated. Before you retire such a version, add the +kubebuilder:deprecatedversion
+marker to its Go type, deploy, and run this command.` + versionSteps,
 		Example:           "  wherry migrate-storage Backup\n  wherry migrate-storage backups.storage.example.com --context production",
 		Args:              namedArgs("KIND or CRD"),
 		ValidArgsFunction: completeKind,

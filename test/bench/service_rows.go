@@ -5,8 +5,8 @@ package main
 
 import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
-// measureService measures a program with a cached client and no manager, built both with Wherry's
-// import paths and on compat.
+// measureService compares the libraries on a program with a cached client and no manager. Wherry is
+// measured both with its own import paths and on compat.
 func measureService(b *bench) ([]result, error) {
 	c, err := b.cluster(b.resources)
 	if err != nil {

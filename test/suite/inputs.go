@@ -17,8 +17,8 @@ import (
 	"strings"
 )
 
-// go test reuses a cached result as long as the test binary is unchanged, along with the
-// environment variables and module files that the tests read. However, it doesn't track what
+// go test reuses a cached result as long as the test binary is unchanged, along with whatever the
+// tests read from the environment and from files in their module. However, it doesn't track what
 // TestMain reads before the tests, what child processes read, or files in other modules. This file
 // fingerprints those inputs. It errs on the side of including too much, which only costs an extra
 // run.

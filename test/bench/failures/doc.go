@@ -33,8 +33,9 @@
 //
 // Because both libraries wait for random intervals, a script that shows a difference is rerun with
 // different jitter. The difference counts only if Wherry's best run is worse than
-// controller-runtime's worst. It must also seldom be reversed in similar scripts and, unless it is
-// an early exit, must appear in a quarter of them. -v lists the remaining differences as bad luck.
+// controller-runtime's worst. In addition, similar scripts must seldom show the opposite and,
+// unless the difference is an early exit, at least a quarter of them must show it too. -v lists the
+// remaining differences as bad luck.
 //
 // # Where the libraries are treated differently
 //

@@ -5,6 +5,6 @@
 // kpt. It is in this module so that Wherry's users do not depend on kstatus.
 //
 // Each case is a kind of workload plus a list of patches, each with the status that both libraries
-// must report. Add cases to the table in TestKstatusAgrees, and rerun one with -run
-// KstatusAgrees/KIND.
+// must report. Add cases to the table in TestKstatusAgrees, and use -run KstatusAgrees/KIND to
+// rerun one.
 package readiness

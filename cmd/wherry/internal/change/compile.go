@@ -133,9 +133,8 @@ func errorsOf(pkg *packages.Package) []packages.Error {
 	return errs
 }
 
-// onlyOlderGoFails reports whether the project compiles with its own Go version, which is newer
-// than the one this command was built with. In that case, any errors come from new language
-// features.
+// onlyOlderGoFails reports whether the project uses a newer Go than this command was built with,
+// and compiles with that version. In that case, any errors come from new language features.
 func onlyOlderGoFails(pkgs []*packages.Package) bool {
 	var errs []packages.Error
 	for pkg := range packages.Postorder(pkgs) {

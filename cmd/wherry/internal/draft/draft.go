@@ -114,7 +114,7 @@ func (d *Draft) Create(name string, text []byte) error {
 }
 
 // SaveLike makes the new file name inherit the line endings and byte order mark of model, the file
-// it was copied from. The draft must read model before it is written to disk.
+// it was copied from. The draft must have read model by the time it writes its changes to disk.
 func (d *Draft) SaveLike(name, model string) { d.models[name] = model }
 
 // Remove removes a file, if there is one.

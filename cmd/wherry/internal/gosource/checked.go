@@ -88,8 +88,8 @@ func statementAfter(statement ast.Stmt, block *ast.BlockStmt) ast.Stmt {
 	return block.List[next]
 }
 
-// isGomegaAssertion reports whether node is a call to Expect and statement, which contains node, is
-// an expression statement.
+// isGomegaAssertion reports whether node is a call to Expect, and whether statement, which contains
+// node, is an expression statement.
 func isGomegaAssertion(statement ast.Stmt, node ast.Node) bool {
 	_, isExpression := statement.(*ast.ExprStmt)
 	call, isCall := node.(*ast.CallExpr)

@@ -4,8 +4,8 @@
 // Package gosource reads and edits hand-written Go code.
 //
 // An edit locates its target in the syntax tree, replaces only that range of the text so that
-// comments stay in place, and reparses the file. Imported packages are never loaded, so the package
-// works without the go command, and on code that does not compile.
+// comments stay in place, and reparses the file. Imported packages are never loaded, so gosource
+// needs no go command, and the code only has to parse, not compile.
 package gosource
 
 import (

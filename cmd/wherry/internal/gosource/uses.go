@@ -27,7 +27,7 @@ func (u Use) String() string { return fmt.Sprintf("%s:%d: %s", u.File, u.Line, u
 
 // Uses returns every Use among files, which must belong to one directory. The order is unspecified.
 func Uses(files []*File) (uses []Use) {
-	// Reparse the files, which cannot fail, because the type checker needs them in one FileSet.
+	// Reparse the files, because the type checker needs them in one FileSet. Parsing cannot fail.
 	positions := token.NewFileSet()
 	byPackage := map[string][]*ast.File{} // a directory may also have an external test package
 	for _, f := range files {

@@ -38,8 +38,8 @@ var (
 )
 
 // checkDockerfile inspects a Dockerfile in a project that uses a local checkout of Wherry. The
-// build container cannot see the checkout, so it adds a finding for each change needed to build
-// from a vendor directory instead.
+// build container cannot see the checkout, so checkDockerfile adds a finding for each change needed
+// to build from a vendor directory instead.
 func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	var edits []string
 	firstGoPlace, vendorCopied := "", false

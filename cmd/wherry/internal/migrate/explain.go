@@ -133,7 +133,7 @@ func (e compilerError) explain(mod *modfile.File, code *inspect.Inspection) item
 }
 
 // dependency returns the required module in which the error occurred, or nil. It skips the k8s.io
-// modules, which the user cannot upgrade because their versions must match Wherry's.
+// modules, which the user cannot upgrade because their versions must be compatible with Wherry.
 func (e compilerError) dependency(mod *modfile.File) *modfile.Require {
 	for _, r := range mod.Require {
 		// A path in the module cache contains "/MODULE@".

@@ -48,8 +48,8 @@ var silentChanges = []struct{ version, advice string }{
 	{"v0.23", "The metric workqueue_depth has one series for each priority. Sum them in your alerts and dashboards"},
 }
 
-// printSilentChanges lists the silentChanges since the given controller-runtime version. They are
-// not to-do items, because the command cannot tell when the user has dealt with them.
+// printSilentChanges lists the silentChanges introduced after the given controller-runtime version.
+// They are not to-do items, because the command cannot tell when the user has dealt with them.
 func (p *project) printSilentChanges(version string) {
 	minor := semver.MajorMinor(version)
 	var lines []string

@@ -39,7 +39,7 @@ func Run(ctx context.Context, dir, name string, args ...string) (string, error) 
 }
 
 // Output runs cmd and returns its trimmed standard output, even if cmd fails. On failure, the error
-// includes the standard error output, which is also copied to cmd.Stderr if that is set.
+// includes the standard error output. If cmd.Stderr is set, it always receives that output too.
 func Output(cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = io.MultiWriter(&stderr, cmp.Or(cmd.Stderr, io.Discard))

@@ -14,8 +14,8 @@ import (
 // A source is the text of a YAML file, with methods that locate nodes in it. Offsets are in bytes,
 // and lines are numbered from 1, as in yaml.Node.
 //
-// Unusual formatting can produce wrong results, though always within the text. This is safe,
-// because File.replace rejects an edit that changes the wrong data.
+// Unusual formatting can produce wrong results, though always within the text. They cannot corrupt
+// the data, because File.replace rejects an edit that changes the wrong values.
 type source string
 
 // lineStart returns the offset at which line begins, or len(s) if the text has fewer lines.

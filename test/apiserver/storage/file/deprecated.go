@@ -120,9 +120,9 @@ type Report struct {
 	Notes           []string // damage that needs no action
 	Problems        []string // descriptions of what is corrupt
 
-	// DroppedWrites is the number of complete writes after the damage that Repair discarded. It is
-	// only a lower bound, even when 0, because writes in a damaged or missing part cannot be counted.
-	// Notes mentions any such part.
+	// DroppedWrites is the number of complete writes that Repair discarded because they came after
+	// the damage. It is only a lower bound, even when 0, because writes in a damaged or missing
+	// part cannot be counted. Notes mentions any such part.
 	DroppedWrites int
 }
 
