@@ -9,7 +9,8 @@ import (
 
 // With SkipForbiddenNamespaces, the cache skips namespaces in which the operator has no
 // permissions, for example because the tenant has not created a RoleBinding yet. A read in a
-// skipped namespace fails, but it must not fail or block a List across all namespaces.
+// skipped namespace fails, but a List across all namespaces must neither fail nor block because of
+// that namespace.
 //
 // The methods in this file tell reads what is known about an informer's access to its namespace.
 // Without the option, all of them return false.

@@ -43,7 +43,8 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 	if _, all := opts.DefaultNamespaces[AllNamespaces]; all {
 		return nil, errors.New("NamespaceSelector has no effect while DefaultNamespaces has AllNamespaces: remove one of them")
 	}
-	// A selector that matches nothing is sent as an empty string, which matches everything.
+	// A selector that matches nothing is sent as an empty string, which the server takes to match
+	// everything.
 	if labels.MatchesNothing(selector) {
 		return nil, errors.New("NamespaceSelector cannot match any namespace: select by a label, or leave it nil")
 	}
@@ -55,7 +56,7 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 }
 
 // An unwatchedError is returned for a read in a namespace that is not selected and from which no
-// handler receives events. A controller can drop its keys in that namespace, because they will be
+// handler receives events. A controller drops its keys in that namespace, because they will be
 // requeued if the namespace is selected again.
 type unwatchedError struct {
 	error

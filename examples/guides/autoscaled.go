@@ -17,7 +17,8 @@ import (
 //
 // The autoscaler ignores a Deployment that someone else has scaled to 0, so the operator must set
 // the replica count itself when scaling to and from 0. Do not use this function if the autoscaler
-// can scale to 0, as with KEDA or minReplicas 0, because it would immediately restart the pods.
+// can scale to 0, as with KEDA or minReplicas 0, because the operator would immediately start the
+// pods again.
 func Autoscaled(
 	ctx context.Context, c client.Reader, desired *appsv1.Deployment,
 ) (client.Object, error) {

@@ -43,8 +43,8 @@ func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (c
 }
 
 // reportScale fills in the status fields behind the scale subresource. It reads the stored
-// Deployment, because ApplyStages does not populate the children of a waiting stage, and returns
-// it, or nil if the Site has none.
+// Deployment, because ApplyStages does not populate the children of a waiting stage. It returns
+// that Deployment, or nil if the Site has none.
 func (r *SiteReconciler) reportScale(
 	ctx context.Context, site *v1alpha1.Site,
 ) (*appsv1.Deployment, error) {

@@ -31,8 +31,8 @@ const rotatedAnnotation = "patterns.example.com/rotated"
 // Secret holds the current token under the "token" key and the one before it under "previous".
 //
 // If "token" is removed or emptied, the reconciler generates a new token immediately and preserves
-// "previous". If a user edits a token or adds a key, it preserves the change and rotates at the
-// usual time.
+// "previous". If a user edits a token or adds a key, the reconciler preserves the change and
+// rotates at the usual time.
 //
 // A Secret restored from a backup still carries rotatedAnnotation, so the reconciler adopts it with
 // its tokens and rotates at the usual time. Any other Secret with the Token's name is left alone,
@@ -69,7 +69,8 @@ func (r *TokenReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 }
 
 // sync creates the Secret or rotates its token when due, and sets a timer for the next rotation.
-// CreateOrUpdate reads the Secret, calls the function, and writes only if it changed something.
+// CreateOrUpdate reads the Secret, calls the function, and writes only if the function changed
+// something.
 func (r *TokenReconciler) sync(ctx context.Context, token *api.Token) (ctrl.Result, error) {
 	now := r.Clock.Now()
 	lifetime := time.Duration(token.Spec.Hours) * time.Hour

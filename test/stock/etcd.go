@@ -28,7 +28,8 @@ const (
 )
 
 // minStreamingEtcd is the first etcd version that kube-apiserver can ask for watch progress. With
-// an older one, kube-apiserver silently disables streaming lists and reads from its watch cache.
+// an older one, kube-apiserver silently disables both streaming lists and consistent reads from its
+// watch cache.
 var minStreamingEtcd = version.MajorMinor(3, 5).WithPatch(13)
 
 // testedEtcd is the oldest etcd that current clusters run. On it, a list after a write waits for

@@ -327,8 +327,8 @@ func createLargeNumbers(r *Run) {
 	r.Say("exactly", isExact())
 }
 
-// createMetadataOnly creates a PartialObjectMetadata, which a real client refuses to send. The fake
-// client accepts it on purpose; see Differences.
+// createMetadataOnly tries to create a PartialObjectMetadata, which a real client refuses to send.
+// The fake client accepts it on purpose; see Differences.
 func createMetadataOnly(r *Run) {
 	_ = r.Create(metadata(r.configMap(mainNamespace, objectName), configMapKind))
 }

@@ -61,8 +61,8 @@ type DatabaseStatus struct {
 	// distinguish a spec change from drift at the provider.
 	Gigabytes int `json:"gigabytes,omitempty"`
 
-	// PasswordResourceVersion is the version of the Secret whose password was last sent to the
-	// provider. The operator uses it to detect a new password, since the provider never returns one.
+	// PasswordResourceVersion is the version of the Secret whose password the provider last accepted.
+	// The operator uses it to detect a new password, since the provider never returns one.
 	PasswordResourceVersion string `json:"passwordResourceVersion,omitempty"`
 }
 

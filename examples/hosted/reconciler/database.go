@@ -23,8 +23,8 @@ var drifts = prometheus.NewCounter(prometheus.CounterOpts{
 
 func init() { metrics.Registry.MustRegister(drifts) }
 
-// name returns the name of the database at the provider. The name is deterministic, so the operator
-// can find the database again after a crash or a restore.
+// name returns the name of the database at the provider. The name is derived from the object and
+// the cluster name alone, so the operator can find the database again after a crash or a restore.
 //
 // Restoring into another namespace or under another cluster name changes the name. The operator
 // then creates a new, empty database and leaves the old one at the provider.
