@@ -11,8 +11,8 @@ import (
 )
 
 // restore leaves a copy of the sample in place for the rest of the test. The object is usually gone
-// by now, but if the check stopped early, it may still exist with either the sample's spec or
-// last's.
+// by now, but if the check stopped early, it may still exist with the spec of either the sample or
+// the last variant.
 func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
 	now, err := c.observe(ctx)
 	if err != nil {

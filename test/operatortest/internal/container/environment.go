@@ -27,7 +27,8 @@ func parseOverrides(entries []string) (variables, error) {
 		overrides[name] = value
 	}
 
-	// Drop KUBECONFIG, so that even $(KUBECONFIG) in an argument cannot select another cluster.
+	// Drop this override, so that it cannot select another cluster even through $(KUBECONFIG) in an
+	// argument.
 	delete(overrides, "KUBECONFIG")
 	return overrides, nil
 }

@@ -36,7 +36,8 @@ func (i *Installer) simulateOwnCA() error {
 		return err
 	}
 
-	// Don't inject our CA here, or the operator could count as ready just before it replaces it.
+	// Don't inject our CA if the operator issues its own certificate, or the operator could count
+	// as ready just before it replaces that CA.
 	if i.project.OperatorFillsSecret() {
 		_, _ = fmt.Fprintln(i.options.Log, "The Secret for the certificate is empty, so the operator must fill it and inject its CA.")
 		return nil

@@ -41,7 +41,8 @@ func (i *Installer) adaptPVC(object *unstructured.Unstructured) {
 		return // nothing has to be provisioned
 	}
 
-	// Rewrite the annotation, because without it a WaitForFirstConsumer class would wait for a pod.
+	// Rewrite the annotation rather than removing it, or a WaitForFirstConsumer class would wait
+	// for a pod.
 	if node := pvc.Annotations[selectedNode]; node != "" && node != project.SimulatedNode && !i.project.Has("Node", "", node) {
 		_ = unstructured.SetNestedField(object.Object, project.SimulatedNode, "metadata", "annotations", selectedNode) // the map exists
 		i.warn(object, fmt.Sprintf("is installed with the selected-node %s, because this cluster has no node %s", project.SimulatedNode, node))

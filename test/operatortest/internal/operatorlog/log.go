@@ -60,7 +60,7 @@ type Process struct {
 	failures map[reconciledObject]Failures
 	loops    []Loop
 
-	// logged counts the panics seen in the log, and counted those passed to NoteCounts.
+	// logged holds the panics seen in the log, and counted holds those passed to NoteCounts.
 	logged, counted metrics.Panics
 }
 

@@ -84,8 +84,8 @@ func (r Request) result() (storedObject, bool) {
 	return storedObject{Unstructured: obj, onlyMetadata: true}, true
 }
 
-// invalidFields describes each field that the response reports as invalid, as in "spec.ports:
-// Required value".
+// invalidFields describes each field that the response reports as invalid, as in
+// "spec.ports: Required value".
 func (r Request) invalidFields() []string {
 	var status metav1.Status
 	if err := json.Unmarshal(r.Response, &status); err != nil || status.Details == nil {
