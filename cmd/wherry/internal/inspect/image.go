@@ -94,8 +94,9 @@ type buildStage struct {
 func (s buildStage) directoryAfter(text string) string {
 	dir := cmp.Or(s.workDir, "/go") // the default of the golang image
 	for _, m := range changesDirectory.FindAllStringSubmatch(text, -1) {
-		if path.IsAbs(m[1]) {
-			dir = path.Clean(m[1])
+		// Assume that a leading variable, as in $GOPATH/src, holds an absolute path.
+		if path.IsAbs(m[1]) || strings.HasPrefix(m[1], "$") {
+			dir = path.Join("/", m[1])
 		} else {
 			dir = path.Join(dir, m[1])
 		}

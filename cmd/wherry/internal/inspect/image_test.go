@@ -90,6 +90,10 @@ func TestAnotherModuleInAnImage(t *testing.T) {
 			dockerfile: from + "WORKDIR /tool\n" + buildsOther + "WORKDIR /tools-operator\nCOPY . .\nRUN go mod download\n",
 			want:       []string{"Dockerfile:8: remove `go mod download`", "Dockerfile:1: Go 1.25 is too old"},
 		},
+		"project in a directory that starts with a variable": {
+			dockerfile: from + "WORKDIR /tool\n" + buildsOther + "WORKDIR $GOPATH/src/operator\nCOPY . .\nRUN go mod download\n",
+			want:       []string{"Dockerfile:8: remove `go mod download`", "Dockerfile:1: Go 1.25 is too old"},
+		},
 		"project after a module that is entered with cd": {
 			dockerfile: from + "COPY . .\nRUN cd $(mktemp -d) && go mod init tool && go mod tidy\nRUN go mod download\n",
 			want:       []string{"Dockerfile:4: remove `go mod download`", "Dockerfile:1: Go 1.25 is too old"},
