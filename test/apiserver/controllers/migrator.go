@@ -18,9 +18,10 @@ import (
 // migratorName is the field manager of the storage version migrator, as in a real cluster.
 const migratorName = "storage-version-migrator-controller"
 
-// startMigrator starts the three controllers that carry out a StorageVersionMigration. They find
-// the objects to migrate in the garbage collector's cache, so they run only if the garbage
-// collector does.
+// startMigrator starts the three controllers that carry out a StorageVersionMigration, which
+// rewrites all objects of a resource in its current storage version. The migration finds those
+// objects in the garbage collector's cache, so the controllers run only if the garbage collector
+// does.
 func startMigrator(s *Set) error {
 	dynamicClient, dynamicErr := dynamic.NewForConfig(s.config)
 	metadataClient, metadataErr := metadata.NewForConfig(s.config)
@@ -36,8 +37,9 @@ func startMigrator(s *Set) error {
 			return
 		}
 
-		// Use a separate factory that the server doesn't wait for. Otherwise the server would be unable
-		// to start whenever a flag disables the migration API.
+		// Use a separate informer factory, which the server doesn't wait for at startup. If a flag has
+		// disabled the migration API, this informer never syncs, and in the shared factory it would keep
+		// the server from starting.
 		factory := informers.NewSharedInformerFactory(s.client, 0)
 		defer factory.Shutdown()
 		migrations := factory.Storagemigration().V1().StorageVersionMigrations()

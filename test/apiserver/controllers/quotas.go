@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// quotaDiscoveryPeriod is how often the controller checks for new kinds. Kubernetes uses 30
-	// seconds.
+	// quotaDiscoveryPeriod is how often the quota controller looks for new kinds, such as those added
+	// by a CRD. Kubernetes uses 30 seconds.
 	quotaDiscoveryPeriod = 5 * time.Second
 
 	// quotaResyncPeriod is how often the usage of all quotas is recounted. Kubernetes' 5 minutes would
@@ -55,8 +55,8 @@ func startQuotas(s *Set) error {
 
 	s.running.Go(func() { c.Run(s.ctx, workers) })
 	s.running.Go(func() {
-		// Delay the first Sync. It would pause the workers for nothing, since NewController has only just
-		// discovered the kinds.
+		// Sync keeps the controller's list of kinds up to date. Delay its first run, which would pause
+		// the workers for nothing, since NewController has only just discovered the kinds.
 		select {
 		case <-time.After(quotaDiscoveryPeriod):
 			c.Sync(s.ctx, discover, quotaDiscoveryPeriod)

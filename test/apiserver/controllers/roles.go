@@ -16,8 +16,8 @@ func startRoleAggregation(s *Set) error {
 	synced := roles.Informer().HasSyncedChecker()
 
 	s.running.Go(func() {
-		// Run also waits for the informer, but it polls only every 100 ms, which would slow down cluster
-		// startup because startup waits for these roles.
+		// Wait for the informer here, so that Run finds it already synced. Run would poll for it only
+		// every 100 ms, and that delay matters because cluster startup waits for these roles.
 		cache.WaitFor(s.ctx, "", synced)
 		c.Run(s.ctx, workers)
 	})

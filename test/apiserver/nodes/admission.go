@@ -45,9 +45,12 @@ func (k *Kubelets) admit(ctx context.Context, pod *core.Pod, cachedNode *core.No
 	return false, updateStatus(ctx, k.kubelet, pod, status)
 }
 
-// rejection returns the reason why pod could not run even if it were alone on node, or empty
-// strings if it could. We can't leave this to the scheduler, which ignores spec.os and never sees
-// pods that are created with spec.nodeName.
+// rejection returns the reason and message with which a kubelet would reject pod, or empty strings
+// if there is none. It checks the operating system, the resource requests and the node affinity, as
+// if pod were alone on node.
+//
+// These checks can't be left to the scheduler, which ignores spec.os and never sees pods that are
+// created with spec.nodeName.
 func rejection(pod *core.Pod, node *core.Node) (reason, message string) {
 	if os := pod.Spec.OS; os != nil && string(os.Name) != node.Labels[core.LabelOSStable] {
 		return "PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"

@@ -41,8 +41,9 @@ func (k *Kubelets) removeOrphan(ctx context.Context, pod *core.Pod) (time.Durati
 	})
 }
 
-// collect deletes pod. If the pod has not finished, collect first marks it as failed and sets the
-// given conditions, because a Job may keep its finalizer on the pod until then.
+// collect deletes pod, as Kubernetes' pod garbage collector would. If the pod has not finished,
+// collect first marks it as failed and sets the given conditions, because a Job may not remove its
+// finalizer from the pod until the pod has finished.
 func (k *Kubelets) collect(ctx context.Context, pod *core.Pod, conditions ...core.PodCondition) error {
 	if !podutil.IsPodTerminal(pod) {
 		status := pod.Status.DeepCopy()

@@ -27,22 +27,22 @@ import (
 // volumes refer to it, so the checks below assume that it exists.
 const rootCA = "kube-root-ca.crt"
 
-// references checks the Secrets, ConfigMaps and PVCs that one pod needs in order to start. It reads
-// them from the server, because a cache may still lack an object that was created just before the
-// pod.
+// references checks whether the Secrets, ConfigMaps and PVCs that a pod refers to are available, so
+// that the simulated kubelet can keep the pod waiting as a real one would. It reads them from the
+// server, because a cache may not yet contain an object that was created just before the pod.
 type references struct {
 	ctx    context.Context
 	client typed.CoreV1Interface
 	pod    *core.Pod
 
-	// failed holds the last request error other than NotFound. If it is set, the caller must
-	// discard the results of the checks.
+	// failed holds the last request error other than NotFound. After such an error it is unknown
+	// whether the object exists, so the caller must discard the results of the checks.
 	failed error
 }
 
-// fetch reads the named object with get. If the object is missing, the error has the kubelet's
-// wording, so kind must be spelled as in the kubelet's messages. If the request fails for another
-// reason, fetch also stores the error in r.failed.
+// fetch reads the named object by calling get. If the object is missing, fetch returns the error
+// that a real kubelet would report, which is why kind must be spelled as in the kubelet's messages.
+// If the request fails for another reason, fetch also stores the error in r.failed.
 func fetch[T any](r *references, kind string, get func(context.Context, string, metav1.GetOptions) (*T, error), name string) (*T, error) {
 	// The API server does not validate the names that volumes refer to.
 	if name == "" || len(rest.IsValidPathSegmentName(name)) > 0 {
@@ -238,8 +238,9 @@ func claimName(pod *core.Pod, v *core.Volume) string {
 	return ""
 }
 
-// awaited returns the namespace/name keys of the Secrets, ConfigMaps and PVCs that pod refers to,
-// if any of its containers is waiting. A change to one of them may let that container start.
+// awaited returns the namespace/name keys of the Secrets, ConfigMaps and PVCs that pod may be
+// waiting for, or nil if none of its containers is waiting. Pods are indexed by these keys, so that
+// a pod is checked again when one of those objects is created or updated.
 func awaited(pod *core.Pod) (keys []string) {
 	s := &pod.Status
 	isWaiting := func(c core.ContainerStatus) bool { return c.State.Waiting != nil }

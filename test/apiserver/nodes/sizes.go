@@ -10,18 +10,20 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 )
 
-// nodeHistory remembers the previous version of each node, so that a node's allocatable resources
-// can follow changes to its capacity.
+// nodeHistory remembers the previous version of each node, so that the simulated kubelet can update
+// a node's allocatable resources when the user edits its capacity.
 //
-// The current version alone is ambiguous: allocatable may be below capacity because the user raised
-// the capacity, or because they lowered allocatable to reserve resources.
+// The current version alone isn't enough. If allocatable is below capacity, the user may have
+// raised the capacity, in which case allocatable should rise too. But they may also have lowered
+// allocatable to reserve resources, in which case it must be left alone.
 type nodeHistory struct {
 	mu   sync.Mutex
 	last map[string]*core.Node // by name
 }
 
-// follow deletes from n every allocatable quantity that matched the capacity in the previous
-// version and hasn't changed since, so that Register resets it from the current capacity.
+// follow makes n's allocatable resources track its capacity. If a quantity equaled the capacity in
+// the previous version and the user hasn't edited it since, follow deletes it from n. Register then
+// fills it in again from the current capacity.
 //
 // It returns false if n is older than the remembered version, in which case the caller must discard
 // n.

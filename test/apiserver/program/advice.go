@@ -17,8 +17,9 @@ import (
 // startedByMake reports whether the command that the user typed was a make target.
 func (c *commandLine) startedByMake() bool { return strings.HasPrefix(c.startedBy, "make ") }
 
-// withDataAdvice adds advice on choosing another data directory to a datadir.UnsuitableError,
-// tailored to the command that the user typed. It returns other errors unchanged.
+// withDataAdvice tells the user how to choose another data directory if err is a
+// datadir.UnsuitableError. The advice depends on the command that they typed: DATA=... for make, or
+// else --data-dir. Other errors are returned unchanged.
 func (c *commandLine) withDataAdvice(err error) error {
 	if !errors.As(err, new(datadir.UnsuitableError)) {
 		return err
@@ -27,7 +28,7 @@ func (c *commandLine) withDataAdvice(err error) error {
 	err = fmt.Errorf("%w. The data needs a local disk with Unix permissions, not NFS or WSL's /mnt/c", err)
 	switch {
 	case c.startedByMake():
-		// Ignore the error, because the name serves only to keep different projects' data apart.
+		// The project's name only keeps the data of different projects apart, so ignore the error.
 		projectDir, _ := os.Getwd()
 		return fmt.Errorf("%w. To use another directory: %s%s",
 			err, c.startedBy, dataArgument("/var/tmp/wherry-"+filepath.Base(projectDir)))
@@ -37,8 +38,9 @@ func (c *commandLine) withDataAdvice(err error) error {
 	return err
 }
 
-// dataVariable returns the argument to append to a make command so that it uses the current data
-// directory. It returns "" if the program was not started by make, or no argument is needed.
+// dataVariable returns the " DATA=dir" argument that the user must add to their make command to
+// restart the cluster with the same data directory. It returns "" if the program was not started by
+// make, or no argument is needed.
 func (c *commandLine) dataVariable() string {
 	if !c.startedByMake() || c.dataDir == "" {
 		return ""

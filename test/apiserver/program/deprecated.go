@@ -27,7 +27,7 @@ func check(c *commandLine) int {
 		return complain(exitError, err)
 	}
 
-	// Handle a credentials error last, so that the report is printed regardless.
+	// If the credentials can't be read, print the report first and return that error afterwards.
 	_, damage, err := readCredentials(dir)
 	if damage != "" {
 		report.Problems = append(report.Problems, damage)

@@ -10,7 +10,9 @@ import (
 	"syscall"
 )
 
-// A groupWatch detects the first interrupt that is sent to this program's whole process group.
+// A groupWatch detects the first interrupt that is sent to this program's whole process group. A
+// command that runs in the same group has then received the interrupt already, so handOn must not
+// forward it a second time.
 //
 // A signal doesn't reveal whether it was sent to a process or to its group, so the watch runs an
 // idle child process, which receives only the signals sent to the group.

@@ -74,8 +74,9 @@ func (s *Server) watchDataDir() {
 }
 
 // checkDataPath verifies that the DataDir option still refers to the directory that the store has
-// locked. The store itself tolerates a move because it uses a directory handle, but the identity,
-// .gitignore and kubeconfig are written by path during startup.
+// locked. The store itself keeps working after a move, because it holds the directory open. During
+// startup, however, the identity file, .gitignore and kubeconfig are written by path, so they would
+// end up in the wrong place.
 func (s *Server) checkDataPath() error {
 	if s.dataDir == nil {
 		return nil // the storage is in memory

@@ -24,9 +24,9 @@ import (
 // comfortably within envtest's 20-second start timeout.
 const rolesLimit = 10 * time.Second
 
-// aggregateRoles runs the role aggregation controller by itself until the aggregated ClusterRoles
-// are complete. Aggregation would take several times as long if it had to compete with the initial
-// lists of all the other controllers.
+// aggregateRoles fills in the aggregated ClusterRoles, such as "edit", during startup. It runs the
+// role aggregation controller on its own until they are complete, because that would take several
+// times as long if all the other controllers were listing their objects at the same time.
 func (s *Server) aggregateRoles(ctx context.Context) error {
 	if !slices.Contains(s.parts.options.controllerNames(), controllers.RoleAggregation) {
 		return nil
@@ -43,8 +43,8 @@ func (s *Server) aggregateRoles(ctx context.Context) error {
 // awaitRoles waits until aggregated ClusterRoles, such as "edit", have all their rules.
 //
 // If they are still incomplete after rolesLimit, it adds a note for the user and lets startup
-// continue, because a stored webhook or admission policy may be rejecting the controller's writes,
-// and removing it takes a running server.
+// continue. A stored webhook or admission policy may be rejecting the controller's writes, and the
+// user needs a running server in order to remove it.
 func (s *Server) awaitRoles(ctx context.Context) error {
 	pollCtx, cancel := context.WithTimeout(ctx, rolesLimit)
 	defer cancel()
@@ -59,7 +59,7 @@ func (s *Server) awaitRoles(ctx context.Context) error {
 		return aggregationErr
 	})
 
-	// Startup does fail if it was cancelled or the roles could never be read.
+	// Return the error only if startup was cancelled or the roles could never be read.
 	if err == nil || ctx.Err() != nil || aggregationErr == nil {
 		return err
 	}

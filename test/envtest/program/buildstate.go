@@ -20,7 +20,8 @@ const (
 	pipePeriod     = 30 * time.Second
 )
 
-// A buildState tracks the progress of a build. It is safe for concurrent use.
+// A buildState tracks how far the build of the API server has come, so that the user sees progress
+// while they wait. It is safe for concurrent use.
 type buildState struct {
 	total atomic.Int64 // the packages to compile, or 0 until they are counted
 	begun atomic.Int64 // the packages that the compiler has begun

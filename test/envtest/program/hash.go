@@ -23,7 +23,8 @@ type fileFilter func(name string) bool
 // unknown types count as inputs, because they may be embedded, and a needless build is better than
 // a wrong binary.
 func isBuildInput(name string) bool {
-	// go.sum only verifies what go.mod selects, and the go command adds LICENSE to downloaded modules.
+	// These files don't affect the build: go.sum only verifies the versions that go.mod selects, and
+	// the go command adds LICENSE to a module when it is downloaded.
 	if slices.Contains([]string{"go.sum", "LICENSE", "bin"}, name) {
 		return false
 	}
@@ -35,12 +36,13 @@ func isBuildInput(name string) bool {
 	return isNotTest(name) && !slices.Contains([]string{".md", ".test", ".prof"}, path.Ext(base))
 }
 
-// isNotTest selects everything but test files. Releases up to 0.9.0 named directories of prebuilt
-// binaries after the hash of these files.
+// isNotTest selects everything but test files. Releases up to 0.9.0 used this filter for the hash
+// that names a directory of prebuilt binaries, so it is still needed to find those directories.
 func isNotTest(name string) bool { return !strings.HasSuffix(name, "_test.go") }
 
-// sourceID returns a hash of the names and contents of the files in dir that filter selects. The
-// hash is the same on every machine.
+// sourceID identifies a version of the API server's source, so that a binary built from the same
+// source can be found. It hashes the names and contents of the files in dir that filter selects,
+// and gives the same result on every machine.
 func sourceID(dir string, filter fileFilter) (string, error) {
 	var manifest []byte
 	err := walk(dir, filter, func(name string, _ fs.DirEntry) error {

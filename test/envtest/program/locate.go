@@ -37,8 +37,8 @@ func locate(ctx context.Context, file string) source {
 		return s
 	}
 
-	// The file may still come from a clone through a replace directive, which vendoring and -trimpath
-	// both hide. In those cases, ask the go command.
+	// The project may still be using a clone through a replace directive. The recorded path doesn't
+	// show that if the package is vendored or compiled with -trimpath, so ask the go command.
 	var s source
 	if project, _, vendored := strings.Cut(file, "/vendor/"+self+"/"); vendored {
 		s = inClone(moduleDir(ctx, project))
@@ -50,8 +50,8 @@ func locate(ctx context.Context, file string) source {
 }
 
 // inClone returns the API server source inside dir, the root of this package's module. It returns
-// the zero value if dir is in the module cache or in a vendor directory, because those leave out
-// nested modules.
+// the zero value if the source isn't there. That is the case in the module cache and in vendor
+// directories, because the server is a nested module, which they leave out.
 func inClone(dir string) source {
 	serverDir := filepath.Join(dir, "apiserver")
 	if _, err := os.Stat(filepath.Join(serverDir, "go.mod")); err != nil || !filepath.IsAbs(serverDir) {
@@ -62,8 +62,9 @@ func inClone(dir string) source {
 	return source{folder: serverDir, bin: filepath.Join(dir, "..", "bin")}
 }
 
-// moduleDir returns the directory that provides this package's module to project, or "" if the go
-// command cannot determine it offline.
+// moduleDir returns the directory from which the project in the given directory takes this
+// package's module, following any replace directive. It returns "" if the go command cannot
+// determine that offline.
 func moduleDir(ctx context.Context, project string) string {
 	ctx, cancel := context.WithTimeout(ctx, listLimit)
 	defer cancel()

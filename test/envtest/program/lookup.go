@@ -14,10 +14,12 @@ import (
 	"strings"
 )
 
-// downloadProgram downloads the API server binary that was built from s to the file target, and
-// reports whether it succeeded. If the binary is unavailable, it writes the reason to progress and
-// returns false with no error, because the caller can build the binary instead. A checksum
-// mismatch, however, is an error.
+// downloadProgram tries to save the user a build by downloading a prebuilt API server binary for
+// the source s. It writes the binary to the file target, and reports whether it succeeded.
+//
+// If the binary is unavailable, downloadProgram writes the reason to progress and returns false
+// with no error, because the caller can build the binary instead. A checksum mismatch, however, is
+// an error.
 func (s source) downloadProgram(ctx context.Context, target string, progress io.Writer) (bool, error) {
 	location := cmp.Or(os.Getenv(EnvPrebuilt), s.release.Address)
 	if location == "" || location == "off" {
@@ -46,8 +48,9 @@ func (s source) downloadProgram(ctx context.Context, target string, progress io.
 	return false, nil
 }
 
-// installFromRelease downloads the binary from the release's own address. It trusts only the
-// checksums embedded in this package, not those served from that address.
+// installFromRelease downloads the binary from the address where Wherry publishes its releases. It
+// verifies the download against the checksums embedded in this package, and doesn't trust those
+// served from that address.
 func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	want := checksum{value: s.release.Checksums[thisBinary], listedIn: "Wherry's release.json"}
 	if want.value == "" {
@@ -60,9 +63,9 @@ func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target
 	return remote.sub(s.release.Tag).install(ctx, want, target, progress)
 }
 
-// installFromMirror downloads the binary from a location that the user has chosen. It trusts the
-// mirror's checksums, because a team's own build of a release is not identical to the published
-// one.
+// installFromMirror downloads the binary from a mirror, a location that the user has chosen with
+// EnvPrebuilt. It verifies the download against the mirror's own checksums, because a team's own
+// build of a release is not identical to the published binary.
 func (s source) installFromMirror(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	names, err := s.directoryNames()
 	if err != nil {

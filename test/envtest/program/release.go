@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// releaseJSON is written by "make release". It is embedded so that it is also available in vendored
-// copies and in builds with -trimpath.
+// releaseJSON is the JSON form of a release, as written by "make release". It is embedded so that
+// it is also available in vendored copies and in builds with -trimpath.
 //
 //go:embed release.json
 var releaseJSON []byte
@@ -51,8 +51,8 @@ func (s source) checkReleased(ctx context.Context) error {
 			return nil
 		}
 
-		// Most commits don't change the server, so another version may have the same source. Download it
-		// to compare, which a build would have to do anyway.
+		// The version differs from the release's, but most commits don't change the server, so the source
+		// may still be the same. Download it to compare, which a build would have to do anyway.
 		var err error
 		dir, err = s.download(ctx, os.TempDir()) // the go command ignores a go.mod there
 		if err != nil {

@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// longestPause is the delay before the last attempt. Delays start at one second and double.
+// longestPause limits the retries of a download. The delay between attempts starts at one second
+// and doubles, and the attempt after a delay of longestPause is the last.
 const longestPause = 8 * time.Second
 
 // statusError is an HTTP status other than OK.

@@ -27,13 +27,15 @@ var (
 	errStalled      = fmt.Errorf("nothing was received for %v", stallLimit)
 )
 
-// An activity is a sign that a download is making progress.
+// An activity is an event in a download: the request has started connecting, has connected, or has
+// received data.
 type activity struct {
 	connected bool // false while the request waits for a connection
 	bytes     int  // received since the previous activity
 }
 
-// watchSilence reports on a download to progress until ctx is done. It returns an error if
+// watchSilence keeps a download from hanging unnoticed. It follows the download's activities until
+// ctx is done, and writes occasional messages for the user to progress. It returns an error if
 // connecting takes longer than connectLimit or the connection is silent for stallLimit.
 func watchSilence(ctx context.Context, activities <-chan activity, progress io.Writer) error {
 	var received int64

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// NoRoomError reports that a write in Dir failed for one of the reasons that NoRoom recognizes. Its
-// message tells the user what to do.
+// NoRoomError reports that a write in Dir failed because of a full disk, a disk quota or a file
+// size limit. Its message tells the user how to fix that.
 type NoRoomError struct {
 	Dir string
 	Err error
@@ -30,8 +30,9 @@ func (e *NoRoomError) Error() string {
 // NoRoom reports whether err was caused by a full disk, a disk quota or a file size limit.
 func NoRoom(err error) bool { return NoSpace(err) || errors.Is(err, syscall.EFBIG) }
 
-// ExplainNoRoom wraps err, the error from a write in dir, in a *NoRoomError if NoRoom recognizes
-// it. An error that has another cause or is already wrapped is returned unchanged.
+// ExplainNoRoom adds advice to err, the error from a write in dir, if the write ran out of room
+// (see NoRoom). It does so by wrapping err in a *NoRoomError. An error that has another cause or is
+// already wrapped is returned unchanged.
 func ExplainNoRoom(dir string, err error) error {
 	if _, explained := errors.AsType[*NoRoomError](err); explained || !NoRoom(err) {
 		return err

@@ -30,9 +30,11 @@ var ignoreRules = strings.ReplaceAll(ignoreHeading+`
 /snap-NUMBER.tmp
 `, "NUMBER", strings.Repeat("[0-9a-f]", 16))
 
-// HideFromGit adds the server's files to the .gitignore in dir, and returns a note for the user if
-// it modified an existing .gitignore. A failure is also reported as a note, because it is no reason
-// to stop the server.
+// HideFromGit adds the server's files to the .gitignore in dir, so that the user doesn't commit
+// credentials or data by accident.
+//
+// It returns a note to show to the user if it modified an existing .gitignore. It also returns a
+// note if it failed, because that is no reason to stop the server.
 func HideFromGit(dir string) (notes []string) {
 	name := filepath.Join(dir, ".gitignore")
 	extended, err := addRules(name)

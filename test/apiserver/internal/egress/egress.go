@@ -22,8 +22,9 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
-// noContainers is the prefix of every error about a rejected connection. The usual cause is the
-// webhook of an operator that was installed with Helm or kubectl, whose pod looks ready.
+// noContainers begins every error about a rejected connection. It addresses the usual cause: the
+// user installed an operator with Helm or kubectl, and the server is trying to call its webhook.
+// The operator's pod looks ready, but nothing is running in it.
 const noContainers = "no container runs in the simulated cluster, so start your operator with make run. In detail, "
 
 // advice is the suffix of every error about a rejected connection.
@@ -35,8 +36,9 @@ const advice = "map a webhook's Service to a local port with --service namespace
 // server.
 var Dial utilnet.DialFunc = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
 
-// Guard returns the dialer for connections into the cluster. It connects only to this machine and
-// to the hosts of ExternalName Services, and rejects any other address without a DNS lookup.
+// Guard returns the dialer that the API server uses to reach into the cluster, for example to call
+// a webhook. The dialer connects only to this machine and to the hosts of ExternalName Services. It
+// rejects any other address without even a DNS lookup.
 func Guard(services listers.ServiceLister) utilnet.DialFunc {
 	dial, proxies := Dial, proxyAddresses()
 	return func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -16,7 +16,8 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
-// Routes maps Service ports to ports on 127.0.0.1.
+// Routes maps Service ports to ports on 127.0.0.1. It lets a process on the user's machine, such as
+// a webhook server, stand in for the pods behind a Service.
 type Routes map[servicePort]int
 
 type servicePort struct {

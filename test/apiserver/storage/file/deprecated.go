@@ -147,8 +147,9 @@ func Check(dir string) (Report, error) {
 	}
 	r.Keys, r.Bytes = s.Size()
 
-	// addResult records the result of checking data from revision rev. Because a repair raises the
-	// revision by repairGap, a file that lags by that much must predate a repair.
+	// addResult adds err, the result of checking data from revision rev, to the report. A repair
+	// raises the revision by repairGap, so a file that is at least that far behind dates from before a
+	// repair. The store no longer needs it, and its damage is only worth a note.
 	addResult := func(rev int64, err error) {
 		switch {
 		case err == nil:
@@ -219,8 +220,9 @@ func checkSegment(name string) (int64, error) {
 // directory out as a new store. out must be outside dir and must not already contain a store. dir
 // is not modified.
 //
-// If writes are lost, the new store's revision is higher than any of theirs. Watches must be
-// restarted. On error, Repair removes what it wrote, so that it can be retried.
+// If writes were lost, the new store starts at a revision above all of theirs, so that no revision
+// that a client has seen is used again. Watches must be restarted. On error, Repair removes what it
+// wrote, so that it can be retried.
 //
 // Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
@@ -251,8 +253,9 @@ func Repair(dir, out string) (Report, error) {
 	return r, nil
 }
 
-// lostWrites scans all files, including the parts after the damage. It returns the highest revision
-// in them, and the number of complete writes that the store could not load.
+// lostWrites finds out what a repair will discard, by scanning the files past the point of damage.
+// It returns the highest revision in any file, and the number of complete writes that the store
+// could not load.
 func (s *Store) lostWrites(files files) (lastRev int64, count int, err error) {
 	lastRev = s.rev
 	for _, rev := range files.snapshots {

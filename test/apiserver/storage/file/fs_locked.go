@@ -14,9 +14,10 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// lockedDir is the FS of a store that has locked a directory on disk. Because the directory's path
-// may later refer to another store's directory, it accesses files through a directory handle and
-// uses only their base names. As a result, a store keeps working when its directory is renamed.
+// lockedDir is the FS through which a store accesses its directory on disk. It keeps the store from
+// touching another store's files if the directory is renamed and a new one takes its place. To that
+// end, it accesses files by base name through an open directory handle, instead of by path. As a
+// result, a store keeps working when its directory is renamed.
 //
 // The handle alone is not enough, because another store can lock the same directory if the lock
 // file is deleted. lockedDir therefore checks the lock file before opening or changing anything.
@@ -41,7 +42,8 @@ func lockDir(dir string) (*lockedDir, error) {
 
 func (d *lockedDir) Close() error { return errors.Join(d.lock.Close(), d.root.Close()) }
 
-// checkLock returns a *datadir.LostError if the lock no longer keeps other stores out.
+// checkLock returns a *datadir.LostError if the lock file was deleted or replaced, in which case it
+// no longer keeps other stores out.
 func (d *lockedDir) checkLock() error { return d.checkFile(lockName, d.lock) }
 
 // checkFile returns a *datadir.LostError if name was deleted or replaced, and so no longer refers
