@@ -38,6 +38,33 @@ func TestStatefulGuide(t *testing.T) {
 	contains(t, output, "--- PASS: TestSiteController", "--- PASS: TestDataOutlivesTheSite")
 }
 
+// With the page's substitutions for another kind, the files compile, and the role grants that kind.
+func TestStatefulGuideForAnotherKind(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building a project takes minutes")
+	}
+	t.Parallel()
+
+	dir := newProject(t, "sites", "--module example.com/sites --group apps.example.org --kind Ledger --webhooks=false")
+	guide := configurationGuide{dir: dir, page: read(t, "../../docs/stateful.md")}
+	substitutions := guide.inline(t, "-e 's|Site|Ledger|g' -e 's|resources=sites|resources=ledgers|'")
+	forLedger := strings.NewReplacer(
+		"SiteSpec", "LedgerSpec", "site_", "ledger_", "sed ", "sed "+substitutions+" ", "../wherry", repoRoot(t),
+	)
+
+	types := filepath.Join(dir, "api/v1alpha1/ledger_types.go")
+	write(t, types, replaceDeclarations(t, read(t, types), forLedger.Replace(guide.block(t, "spec"))))
+	shell(t, dir, forLedger.Replace(guide.block(t, "copy")))
+	shell(t, dir, guide.inline(t, "make generate"))
+	shell(t, dir, "go build ./internal/...")
+
+	role := read(t, filepath.Join(dir, "config/rbac/role.yaml"))
+	contains(t, role, "- ledgers\n", "- ledgers/status\n")
+	if strings.Contains(role, "- sites") {
+		t.Errorf("the role still grants sites:\n%s", role)
+	}
+}
+
 // connectStatefulReconciler makes the edits of the page's numbered list.
 func connectStatefulReconciler(t *testing.T, guide configurationGuide) {
 	oldName, newName := guide.inline(t, "SiteReconciler"), guide.inline(t, "StatefulReconciler")
