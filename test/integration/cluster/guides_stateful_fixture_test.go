@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/guides"
+	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -112,6 +113,14 @@ func (f statefulFixture) annotate(annotations string) {
 func (f statefulFixture) deleteSiteWith(policy metav1.DeletionPropagation) {
 	f.Helper()
 	harness.Must(f, f.live.Delete(f.Context(), f.site, client.PropagationPolicy(policy)))
+}
+
+// createSiteAgain waits until the deleted Site is gone, and creates a new one with the same name.
+func (f statefulFixture) createSiteAgain(spec v1alpha1.SiteSpec) {
+	f.Helper()
+	f.awaitGone(f.site)
+	f.site = &v1alpha1.Site{ObjectMeta: f.objectMeta("blog"), Spec: spec}
+	harness.Must(f, f.live.Create(f.Context(), f.site))
 }
 
 // suspend pauses the operator, and stops the pods by hand, as a restore requires.
