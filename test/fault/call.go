@@ -14,7 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// A call is a request from the controllers to a system outside the cluster.
+// A call is a request from the controllers to a system outside the cluster, such as a cloud
+// provider. Calls made with Call or Transport pass through makeCall, which injects the faults.
 type call struct {
 	name string
 	kind callKind
@@ -55,7 +56,8 @@ func (k callKind) faults() []string {
 	return []string{endsBefore, endsAfter, timeoutStored, timeoutUnsent, arrivesLate, leaderChanges, serverError, serverErrorStored}
 }
 
-// outsideCall holds the extra fields of a request that goes to a system outside the cluster.
+// outsideCall holds what the record of a call needs beyond that of a request to the API server. Its
+// content distinguishes the call from others with the same name.
 type outsideCall struct {
 	kind    callKind
 	content string
@@ -78,13 +80,16 @@ type statusError struct{ code int }
 
 func (e statusError) Error() string { return fmt.Sprintf("the caller gets %d", e.code) }
 
-// isFault reports whether err is an injected timeout or the end of the process.
+// isFault reports whether err is an injected timeout or a simulated crash of the operator.
 func isFault(err error) bool {
 	return errors.Is(err, timeoutError{}) || errors.Is(err, errProcessEnded)
 }
 
-// makeCall performs c with send and returns its result, unless the plan has a fault for this call.
-// In that case it returns the injected error, and send runs now, later or never.
+// makeCall records the call c and performs it by running send. Normally it returns send's result.
+//
+// If the current plan injects its fault into this call, makeCall returns the injected error
+// instead. Depending on the fault, the outside system then receives the call right away, receives
+// it late (see sendHeldCall), or never receives it.
 func makeCall[T any](ctx context.Context, mgr manager.Manager, c call, send func(context.Context) reply[T]) (T, error) {
 	var zero T
 	observed, ok := mgr.(*observedManager)
@@ -152,8 +157,9 @@ func (t *traffic) beginCall(ctx context.Context, c call, process int) (*request,
 	return r, t.add(ctx, r)
 }
 
-// endCall records the result of a call. A call does not count as a change, because controllers that
-// poll would then never appear idle.
+// endCall records the result of a call. It deliberately doesn't treat the call as a change that
+// keeps the run going, because controllers that poll an outside system would then never appear
+// idle.
 func (t *traffic) endCall(r *request, answer, content string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -161,14 +167,15 @@ func (t *traffic) endCall(r *request, answer, content string) {
 	r.answer, r.outside.content = answer, timePattern.ReplaceAllString(content, someTime)
 }
 
-// holdCall stores a call that is to arrive late, for takeHeldCall.
+// holdCall sets aside a call that is to arrive late, until takeHeldCall retrieves it.
 func (t *traffic) holdCall(send func(context.Context)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.heldCall = send
 }
 
-// recordArrival gives the late arrival of r a line of its own in the report.
+// recordArrival records that the delayed call r has reached the outside system, so that the report
+// shows the arrival on a line of its own.
 func (t *traffic) recordArrival(r *request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -178,7 +185,7 @@ func (t *traffic) recordArrival(r *request) {
 	t.touch()
 }
 
-// takeHeldCall removes and returns the call that holdCall has stored, or nil if there is none.
+// takeHeldCall removes and returns the call that holdCall set aside, or nil if there is none.
 func (t *traffic) takeHeldCall() func(context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -187,7 +194,8 @@ func (t *traffic) takeHeldCall() func(context.Context) {
 	return send
 }
 
-// sendHeldCall delivers a late call after the controllers have retried it.
+// sendHeldCall simulates a call that was stuck in the network and arrives after the controllers
+// have already retried it. A late create, for example, can then produce a duplicate.
 func (r *run) sendHeldCall(ctx context.Context, send func(context.Context)) error {
 	a, err := r.pause(ctx)
 	if err != nil {

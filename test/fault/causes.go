@@ -11,10 +11,12 @@ import (
 	clusterevents "github.com/wherry-dev/wherry/test/internal/events"
 )
 
-// This file makes failure reports begin with their likely cause. It never fails a test itself.
+// This file adds likely causes to failure reports, above all a list whose order is unstable (see
+// order.go). It only explains failures, and never fails a test itself.
 
-// runBaseline runs the scenario without a fault and records any list whose order changes. If the
-// controllers poll, an unstable order makes runs fail at random, with seemingly unrelated symptoms.
+// runBaseline runs the scenario without a fault. If the controllers reorder a list during that run,
+// it saves a hint for the report. The hint is valuable because, with controllers that poll, an
+// unstable order makes runs fail at random and with seemingly unrelated symptoms.
 func (x *exploration) runBaseline(ctx context.Context) (*run, error) {
 	r, err := x.run(ctx, plan{}, x.scenario.Settle)
 	if r != nil && x.report.orderHint == "" && !x.scenario.skips(orderPlan) {
@@ -23,8 +25,9 @@ func (x *exploration) runBaseline(ctx context.Context) (*run, error) {
 	return r, err
 }
 
-// explainBaseline adds the likely causes to an error from the runs without a fault. Call it before
-// restoring the server, because restoring deletes the events.
+// explainBaseline adds the likely causes to an error from a run without a fault: the hint about a
+// reordered list, and the cluster's warning events. Call it before restoring the server, because
+// restoring deletes the events.
 func (x *exploration) explainBaseline(err error) error {
 	err = fmt.Errorf("without any fault: %w", err)
 	if hint := x.report.orderHint; hint != "" {
@@ -36,8 +39,8 @@ func (x *exploration) explainBaseline(err error) error {
 	return err
 }
 
-// findReorderedList returns a hint about a list that the controllers have reordered within one
-// step, or "".
+// findReorderedList looks for two consecutive writes to an object, within the same step, that have
+// a list in different orders. It returns a hint about the first such list, or "".
 func (r *run) findReorderedList() string {
 	step, last := 0, contentsByUID{}
 	for _, write := range r.traffic.changesSince(0) {
@@ -58,7 +61,9 @@ func (r *run) findReorderedList() string {
 	return ""
 }
 
-// withOrderPlan adds orderPlan to plans: first if it is likely to find a bug, and otherwise last.
+// withOrderPlan adds orderPlan, which checks for unstable lists, to plans. It goes first if a run
+// without a fault has already reordered a list, since it is then likely to find a bug. Otherwise it
+// goes last.
 func (r *report) withOrderPlan(plans []plan) []plan {
 	if r.orderHint != "" {
 		return slices.Insert(plans, 0, orderPlan)
@@ -66,11 +71,13 @@ func (r *report) withOrderPlan(plans []plan) []plan {
 	return append(plans, orderPlan)
 }
 
-// hasUnstableOrder reports whether there is a finding that a reordered list may have caused. The
-// list alone proves nothing, because a correct controller may reorder it once.
+// hasUnstableOrder reports whether a list was reordered without a fault and some plan has also
+// found a problem, which that list may have caused. A reordering alone proves nothing, because a
+// correct controller may reorder a list once.
 func (r *report) hasUnstableOrder() bool { return r.orderHint != "" && len(r.findings) > 0 }
 
-// orderFirst returns the findings with orderPlan's first, because it may explain the others.
+// orderFirst returns the findings with the one from orderPlan moved to the front, because an
+// unstable order may explain the others.
 func (r *report) orderFirst() []*finding {
 	i := slices.IndexFunc(r.findings, func(f *finding) bool { return f.plan == orderPlan })
 	if i < 0 {

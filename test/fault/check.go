@@ -14,8 +14,11 @@ import (
 type stepsKey struct{}
 
 // TimesCreated returns how many times an object of this kind and name has been created in the
-// current run. If one step creates the object, that is normally 1, but 2 in the plan that deletes
-// and recreates it. Compare it with the number of creations that an outside system has counted.
+// current run. Use it in a scenario's Check to detect duplicates, by comparing it with the number
+// of creations that an outside system has counted.
+//
+// A constant won't do for that comparison. If one step creates the object, the count is normally 1,
+// but it is 2 in the plan that deletes and recreates the object.
 //
 // TimesCreated panics if ctx is not the context that was passed to Check, or if the object's kind
 // is not registered in the scheme.

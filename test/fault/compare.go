@@ -12,7 +12,8 @@ import (
 	"strings"
 )
 
-// A change is a difference between two states. Its kind determines which fields are set.
+// A change is one difference between the expected objects and those that a run produced. It becomes
+// a line of the failure report. Which of its fields are set depends on the changeKind.
 type change struct {
 	place
 	wantCount, gotCount int    // the numbers of objects, if place is a whole object
@@ -106,7 +107,8 @@ func sortChanges(changes []change) {
 	})
 }
 
-// The ranks of changes, from the likeliest cause to the likeliest effect.
+// Ranks determine the order of changes in a report, from the likeliest cause to the likeliest
+// effect.
 const (
 	rankObject = iota
 	rankRecreationOrDeletion
@@ -133,7 +135,9 @@ func rankOf(p place) int {
 	}
 }
 
-// compare returns the differences between two states.
+// compare returns the differences between the expected objects (want) and the actual ones (got),
+// with the likeliest cause first. It compares the fields of objects only if both states have the
+// same number of objects under their key.
 func compare(want, got state) (changes []change) {
 	for key := range merged(want, got) {
 		if len(want[key]) != len(got[key]) {
@@ -160,7 +164,8 @@ func compare(want, got state) (changes []change) {
 	return changes
 }
 
-// compareFields returns the significant differences between two versions of an object.
+// compareFields returns the fields that differ between two versions of an object, apart from
+// harmless differences in the status (see isTrace).
 func compareFields(object string, want, got fields) (changes []change) {
 	for field := range merged(want, got) {
 		c := change{place: place{object, field}, want: want[field].plain, got: got[field].plain}
@@ -179,15 +184,17 @@ var (
 	// path, the condition's type and the field's name.
 	conditionField = regexp.MustCompile(`^(.*[cC]onditions\[([^]]*)\])\.(\w+)$`)
 
-	// abnormal matches the condition types for which False means the same as being absent.
+	// abnormal matches condition types that describe a problem or a transition, such as Degraded or
+	// Progressing. For these, False means the same as being absent.
 	abnormal = regexp.MustCompile(`Degraded|Fail|Error|Stalled|Suspended|Paused|Blocked|Progress|Pending|Waiting|Reconciling|Provisioning|(Creat|Updat|Upgrad|Scal)ing`)
 
 	// attempts matches the paths of retry counters.
 	attempts = regexp.MustCompile(`(?i)(retries|attempts?|failures|reconciles|(retry|attempt|failure|error|reconcile)Count)$`)
 )
 
-// isTrace reports whether c is a harmless trace in the status, one that only shows how the object
-// reached the same state. A leftover injected error is never harmless.
+// isTrace reports whether c is only a trace: a status difference that shows that the object took
+// another path to the same result, such as a higher retry count. Traces are expected after a fault,
+// so they are not reported. An injected error that lingers in the status is never a trace.
 func isTrace(c change, want, got fields) bool {
 	if !c.inStatus() || faultError.MatchString(c.got) {
 		return false
@@ -203,8 +210,8 @@ func isTrace(c change, want, got fields) bool {
 	return isTraceInCondition(c.field, want, got)
 }
 
-// isTraceInCondition reports whether path is a field of a condition that may differ between the
-// objects want and got.
+// isTraceInCondition reports whether path is a field of a condition, and the objects want and got
+// may differ in it without disagreeing about what the condition means.
 func isTraceInCondition(path string, want, got fields) bool {
 	match := conditionField.FindStringSubmatch(path)
 	if match == nil {
@@ -218,7 +225,7 @@ func isTraceInCondition(path string, want, got fields) bool {
 		return abnormal.MatchString(conditionType) && isFalseOrAbsent(wantStatus) && isFalseOrAbsent(gotStatus)
 	}
 
-	// With the same status, the message may differ, and so may the reason of a healthy condition.
+	// The statuses agree, so the message may differ. So may the reason, if the condition is healthy.
 	return field == "message" || (field == "reason" && isHealthy(conditionType, gotStatus))
 }
 

@@ -24,8 +24,9 @@ func needsStart(env *envtest.Environment) bool {
 	return server != nil && len(server.CA) > 0 && server.URL == nil //nolint:staticcheck // Start still sets URL, and Stop clears it
 }
 
-// startOwnServer starts env and stops it when the test ends. It never uses an existing cluster,
-// because Start would overwrite the CRDs there, and Explore would then fail to take a snapshot.
+// startOwnServer starts the embedded API server for env and stops it when the test ends. It never
+// uses an existing cluster, because Start would overwrite the CRDs there, only for Explore to fail
+// afterwards when it tries to take a snapshot.
 func startOwnServer(t testing.TB, env *envtest.Environment, say func(line string)) {
 	t.Helper()
 	switch {

@@ -10,8 +10,12 @@ import (
 	"strings"
 )
 
-// An expectation describes what the objects should look like after each step. It is learned from
-// runs without a fault. Whatever differs between those runs is noise, and is not blamed on a fault.
+// An expectation describes what the objects should look like after each step of a scenario. Explore
+// learns it by running the scenario without a fault, and then checks the runs with a fault against
+// it.
+//
+// Even correct runs differ in some ways, for example in a generated password. Whatever differs
+// between the runs without a fault is treated as noise, and is not blamed on a fault.
 type expectation struct {
 	naming
 	ignored  []*regexp.Regexp // from Scenario.Ignore
@@ -59,7 +63,8 @@ func wildcard(text, end string) *regexp.Regexp {
 	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(text, "*")), `\*`, ".*") + end)
 }
 
-// add learns from a run without a fault, or from the steps of a run before its fault.
+// add refines the expectation with the objects that another run had after each step. Pass either a
+// run without a fault, or only those steps of a run that came before its fault.
 func (e *expectation) add(run []listing) {
 	e.runs = append(e.runs, slices.Clone(run))
 	if len(e.runs) > 1 {
@@ -68,7 +73,8 @@ func (e *expectation) add(run []listing) {
 		}
 	}
 
-	// Newly learned name patterns affect earlier runs too, so derive everything again.
+	// The new run may have revealed that some names are random, which changes how the earlier runs are
+	// normalized too. So derive everything again.
 	e.states = e.normalizeRuns()
 	e.noise = findNoise(e.states)
 
@@ -89,7 +95,7 @@ func (e *expectation) normalizeRuns() [][]state {
 	return states
 }
 
-// noise holds the places that differ between runs without a fault.
+// noise holds the objects and fields that differ even between runs without a fault.
 type noise struct {
 	random   map[place]bool // fields that are always present, but with different values
 	optional map[place]bool // objects and fields that only some runs have
@@ -115,8 +121,8 @@ func (n noise) mark(changes []change) {
 			n.optional[c.place] = true
 		}
 
-		// If one field is missing and another is extra, their closest common parent is a map or list
-		// with random keys. Make all of it optional.
+		// If one field is missing and another is extra, assume that they are entries of a map or list
+		// with random keys. Treat their closest common parent as optional, with everything in it.
 		if c.kind() == missingField {
 			if parent := parentSharedWithExtraField(c.place, changes); parent != "" {
 				n.optional[place{c.object, parent}] = true
@@ -125,8 +131,8 @@ func (n noise) mark(changes []change) {
 	}
 }
 
-// parentSharedWithExtraField returns the path of the closest parent of p that also contains an
-// extra field, or "" if there is none.
+// parentSharedWithExtraField returns the path of the closest parent of p that also contains a field
+// that changes lists as extra. It returns "" if there is none.
 func parentSharedWithExtraField(p place, changes []change) string {
 	longest := ""
 	for _, c := range changes {
@@ -148,7 +154,8 @@ func (e *expectation) excluded(p place) bool {
 	return slices.ContainsFunc(e.ignored, func(r *regexp.Regexp) bool { return r.MatchString(p.String()) })
 }
 
-// ignores reports whether p is left out of comparisons, for any reason.
+// ignores reports whether p is left out of comparisons: because only some runs have it or one of
+// its parents, because every poll changes it, or because Scenario.Ignore covers it.
 func (e *expectation) ignores(p place) bool {
 	for ancestor := p; ancestor.field != ""; ancestor.field = parentOf(ancestor.field) {
 		if e.noise.optional[ancestor] {
@@ -158,7 +165,8 @@ func (e *expectation) ignores(p place) bool {
 	return e.noise.optional[p] || e.restless[p] || e.excluded(p)
 }
 
-// A moment is the point in a run at which its objects are compared.
+// A moment describes the point in a run at which its objects are compared with the expectation, and
+// the circumstances that affect which differences are acceptable there.
 type moment struct {
 	step      int
 	from      int     // the baseline for random values: step-1, or step itself after a restart
@@ -167,14 +175,18 @@ type moment struct {
 	skipped   bool    // the controllers never saw the state after the previous step
 }
 
-// differences returns how the objects of the given resources in l deviate from what is expected at
-// m. The likeliest cause comes first.
+// differences checks the objects in l against the expectation for moment m, and returns the
+// deviations with the likeliest cause first. It looks only at the given resources.
+//
+// Ordinary fields are compared with those of the first run without a fault. Random values are
+// checked indirectly, as random.go describes.
 func (e *expectation) differences(m moment, l listing, resources []string) []change {
 	want, got := e.wantedState(m.step, resources), e.state(l, resources)
 	changes := slices.DeleteFunc(compare(want, got), func(c change) bool { return e.tolerates(c, m) })
 
-	// A state that the controllers never saw leaves no conditions, revisions or Jobs behind, so most
-	// differences are legitimate.
+	// If the controllers never saw the previous step, they created none of the conditions, revisions
+	// or Jobs that it normally leaves behind. Most differences are then legitimate, so look only for
+	// objects that should have been removed.
 	if m.skipped {
 		return e.leftoverObjects(m.step, l, changes)
 	}
@@ -201,21 +213,23 @@ func (e *expectation) wantedState(step int, resources []string) state {
 	return e.state(e.runs[0][step], resources)
 }
 
-// tolerates reports whether c is no sign of a bug at m.
+// tolerates reports whether the difference c is acceptable at moment m.
 func (e *expectation) tolerates(c change, m moment) bool {
 	if e.ignores(c.place) {
 		return true
 	}
 
-	// Random values, and the serial IDs of recreated objects, may differ as long as they exist.
+	// A field may have a different value if it is random, or if it is a serial ID and the objects were
+	// recreated. It must not be missing or extra, though.
 	if c.kind() != wrongValue {
 		return false
 	}
 	return e.noise.random[c.place] || (m.recreated && isSerial(c))
 }
 
-// leftoverObjects returns the wrong counts among changes, but only for resources that have too many
-// objects in l although step should have removed some.
+// leftoverObjects narrows changes down to the objects that step failed to remove. It keeps a wrong
+// object count only if the step normally reduces the number of objects of that resource, and l has
+// more of them than expected.
 func (e *expectation) leftoverObjects(step int, l listing, changes []change) (leftovers []change) {
 	firstRun := e.runs[0]
 	for _, c := range changes {
@@ -248,7 +262,8 @@ func isSerial(c change) bool {
 	return !isBareNumber || strings.HasSuffix(strings.ToLower(c.field), "id")
 }
 
-// disagreement returns an error if the first two runs differ in which objects exist.
+// disagreement returns an error if the first two runs without a fault don't even produce the same
+// objects. The scenario is then not repeatable enough to check other runs against.
 func (e *expectation) disagreement() error {
 	for step, second := range e.states[1] {
 		changes := slices.DeleteFunc(compare(e.states[0][step], second), func(c change) bool {

@@ -68,11 +68,12 @@ func isBuiltInFinalizer(name string) bool {
 	return isGCFinalizer || strings.HasSuffix("."+domain, ".kubernetes.io")
 }
 
-// checkFinalizers reports the stuck objects of a run without a fault.
+// checkFinalizers tells the user about objects that are still stuck on a finalizer at the end of a
+// run without a fault.
 //
-// Normally it only adds a hint, because a finalizer may protect its object on purpose, and existing
-// scenarios that end this way must keep passing. Those scenarios do not use Transport or Call, so
-// it returns an error if the run made an outside call.
+// Normally this is only a hint in the report, because a finalizer may protect its object on
+// purpose, and existing scenarios that end this way must keep passing. If the run used Transport or
+// Call, which those scenarios do not, checkFinalizers returns an error instead.
 func (r *run) checkFinalizers() error {
 	stuck := r.stuck()
 	if len(stuck) == 0 {

@@ -10,12 +10,16 @@ import (
 	"strings"
 )
 
-// hashField is where keep stores the hash of a child that has the Replace rule. Even a field that
-// is not compared, such as a time, changes the hash, so reports name that field instead.
+// hashField is the annotation in which package keep stores a hash of a child that has the Replace
+// rule.
+//
+// Reporting only that this hash differs would not help the user, especially since it also covers
+// fields that are not compared otherwise, such as times. The functions in this file therefore find
+// the fields that caused the difference, called the hash's sources, so that reports can name them.
 const hashField = ".metadata.annotations.wherry.dev/applied"
 
-// resolveHashes replaces each change of a hash with changes of the fields behind it, which
-// sourcesOf returns. It sorts the result so that the likeliest cause comes first.
+// resolveHashes replaces each difference in a hash with differences in the hash's sources, as
+// returned by sourcesOf. It sorts the result so that the likeliest cause comes first.
 func (e *expectation) resolveHashes(changes []change, sourcesOf func(hash change) []place) (resolved []change) {
 	for _, c := range changes {
 		if c.field != hashField {
@@ -29,7 +33,7 @@ func (e *expectation) resolveHashes(changes []change, sourcesOf func(hash change
 			// No field explains the hash, so report the hash itself.
 			resolved = append(resolved, c)
 		case e.anyIgnoredOrReported(sources, changes):
-			// The hash adds nothing to what the user already knows, so drop it.
+			// A source is already reported, or the user chose to ignore it, so drop the hash.
 		default:
 			for _, p := range sources {
 				resolved = append(resolved, change{place: p, broken: cmp.Or(c.broken, "has another value")})
@@ -61,7 +65,7 @@ func (e *expectation) hashSources(hash change, m moment, before, got state) []pl
 		return e.sourcesBetweenRuns(hash.object, firstRun[m.step], got)
 	}
 
-	// The hash is a random value, so only its behaviour was checked.
+	// The hash differs in every run, so we only checked whether it changes during the step.
 	if stays(hash.place, before, got) {
 		// It should have changed, so blame the fields that changed in the first run.
 		return changedFields(hash.object, firstRun[m.from], firstRun[m.step])
@@ -71,11 +75,11 @@ func (e *expectation) hashSources(hash change, m moment, before, got state) []pl
 }
 
 // sourcesBetweenRuns returns the fields that can explain why an object has different hashes in two
-// runs. It leaves out the fields that differ between any two runs.
+// runs. It leaves out fields that differ even between runs without a fault.
 func (e *expectation) sourcesBetweenRuns(object string, want, got state) (sources []place) {
 	for _, p := range changedFields(object, want, got) {
-		// UIDs, generated names and addresses are equal once they are normalized. So are times, but
-		// a time is a likely source.
+		// Skip a field that is equal after normalization, such as a UID, a generated name or an address.
+		// Times are equal after normalization too, but keep them, because they are a likely source.
 		normalized := got.at(p).plain
 		if normalized == want.at(p).plain && !strings.Contains(normalized, someTime) {
 			continue

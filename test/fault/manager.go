@@ -31,8 +31,9 @@ import (
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
-// An observedManager wraps the manager that is passed to Setup. It lets Explore see what the
-// controllers are doing, and start their scheduled reconciles early.
+// An observedManager wraps the manager that is passed to a scenario's Setup. Explore uses it to
+// find out whether the controllers are idle, and to trigger their scheduled reconciles early
+// instead of waiting out a backoff or RequeueAfter.
 type observedManager struct {
 	manager.Manager
 	hasWebhooks atomic.Bool
@@ -44,8 +45,8 @@ type observedManager struct {
 	hinters []extension.Hinter
 }
 
-// newManager creates the manager for process p, with its own debug page from which activity reads
-// the state of the controllers.
+// newManager creates the manager for p, a simulated operator process. Each manager has its own
+// debug page, which is where the activity method reads the state of the controllers.
 func (r *run) newManager(p *process, config *rest.Config) (*observedManager, error) {
 	options := r.scenario.Options
 	options.Metrics.BindAddress = "0"
@@ -76,14 +77,15 @@ func (x *exploration) newWebhookServer() webhook.Server {
 	}
 }
 
-// GetWebhookServer implements manager.Manager.
+// GetWebhookServer implements manager.Manager. It notes that webhooks are in use, so that started
+// waits for them.
 func (m *observedManager) GetWebhookServer() webhook.Server {
 	m.hasWebhooks.Store(true)
 	return m.Manager.GetWebhookServer()
 }
 
-// Add implements manager.Manager. To get access to a controller's queue, it adds keepQueue to the
-// controller as a source.
+// Add implements manager.Manager. A controller hands its work queue only to its sources, so to get
+// hold of the queue, Add registers keepQueue as an extra source.
 func (m *observedManager) Add(r manager.Runnable) error {
 	if h, ok := r.(extension.Hinter); ok {
 		m.mu.Lock()
@@ -99,8 +101,8 @@ func (m *observedManager) Add(r manager.Runnable) error {
 	return m.Manager.Add(r)
 }
 
-// hints returns the advice of the controllers, such as `controller "app" reads Secret, but does not
-// watch it`.
+// hints collects the controllers' warnings about likely mistakes, such as `controller "app" reads
+// Secret, but does not watch it`.
 func (m *observedManager) hints() (all []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -169,7 +171,8 @@ func (p plannedRun) request() reconcile.Request {
 }
 
 // activity reads the state of the controllers from the debug page. lastChange is when any object
-// last changed.
+// last changed, which is needed to tell reconciles that merely poll from those that react to a
+// change.
 func (m *observedManager) activity(lastChange time.Time) (a activity, err error) {
 	response := httptest.NewRecorder()
 	m.GetControllerOptions().DebugPage.ServeHTTP(response, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
@@ -198,9 +201,11 @@ func (a *activity) add(c debugpage.Controller, lastChange time.Time) {
 			a.planned = append(a.planned, plannedRun{c.Name, o.Name, due})
 		}
 
-		// An object is polling if it repeats the same run although nothing has changed. Slow polls
-		// can occupy all workers for ever, so a poll counts as work only if it takes more than
-		// twice as long as usual. A poll that waits in the queue does not count either.
+		// Decide whether the object keeps the controller busy. It is merely polling if its last reconcile
+		// repeated the one before, and nothing has changed since. Polls must not count as work, because
+		// slow ones can occupy all workers forever, and the controller would never seem idle. So a
+		// running poll counts only once it has taken twice as long as last time, and a queued poll
+		// doesn't count at all.
 		isPolling := isScheduled && last.Count > 1 && last.Last.After(lastChange)
 		isRunning := !o.RunningSince.IsZero()
 		isOverlong := time.Since(o.RunningSince) > 2*last.Took.Duration
@@ -221,7 +226,8 @@ func (a *activity) add(c debugpage.Controller, lastChange time.Time) {
 	}
 }
 
-// addErrors records the error of the latest run of o, and a panic in any of its runs.
+// addErrors records the error from the latest reconcile of o, and any panic in its earlier
+// reconciles too. isScheduled tells whether another reconcile is scheduled.
 func (a *activity) addErrors(o debugpage.Object, isScheduled bool) {
 	for _, run := range o.Runs {
 		if run.Result == "panic" {
@@ -232,14 +238,14 @@ func (a *activity) addErrors(o debugpage.Object, isScheduled bool) {
 	last := lastRun(o)
 	switch {
 	case last.Result == controller.Terminal.Name:
-		// A run that is scheduled after a terminal error is a timer, not a retry.
+		// A terminal error is never retried, so any scheduled reconcile comes from a timer.
 		a.terminal = last.Error
 	case last.Error != "" && isScheduled:
 		a.failing = last.Error
 	}
 }
 
-// lastRun returns the latest run of o, or the zero Run if there is none.
+// lastRun returns the latest reconcile of o, or the zero Run if there is none.
 func lastRun(o debugpage.Object) debugpage.Run {
 	if len(o.Runs) == 0 {
 		return debugpage.Run{}
@@ -247,8 +253,9 @@ func lastRun(o debugpage.Object) debugpage.Run {
 	return o.Runs[len(o.Runs)-1]
 }
 
-// nextRun returns when o will next be reconciled, or the zero time. Only the default queue reports
-// this, and only between runs, so in other cases nextRun estimates it from the last run's result.
+// nextRun returns when o will next be reconciled, or the zero time if no reconcile is scheduled.
+// The debug page knows that time only for the default queue, and only while o is not being
+// reconciled. In other cases, nextRun estimates it from the result of the last reconcile.
 func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 	if !o.NextRun.IsZero() {
 		return o.NextRun
@@ -258,13 +265,15 @@ func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 		return last.Last.Add(last.Took.Duration + delay)
 	}
 	if slices.Contains([]string{"error", "conflict", "throttled", "requeue"}, last.Result) {
-		// The backoff is unknown. A distant time makes settle start the run instead of waiting.
+		// The backoff is unknown. Return a time far in the future, so that settle triggers the retry
+		// itself instead of waiting for it.
 		return last.Last.Add(time.Hour)
 	}
 	return time.Time{}
 }
 
-// enqueueEarly immediately queues those planned runs that are due after the given time.
+// enqueueEarly skips long waits, by immediately queuing the planned reconciles that aren't due
+// until after the given time.
 func (m *observedManager) enqueueEarly(planned []plannedRun, after time.Time) {
 	var distant []plannedRun
 	for _, p := range planned {
@@ -275,8 +284,8 @@ func (m *observedManager) enqueueEarly(planned []plannedRun, after time.Time) {
 	m.enqueueAll(distant)
 }
 
-// enqueueAll immediately queues these runs, whenever they are due. That is legitimate, because a
-// controller must expect a reconcile at any moment.
+// enqueueAll immediately queues the planned reconciles, regardless of when they are due. This is
+// fair to the controllers, because they must expect a reconcile at any moment.
 func (m *observedManager) enqueueAll(planned []plannedRun) {
 	if m == nil { // the process is still starting, so nothing is planned
 		return

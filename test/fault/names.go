@@ -15,7 +15,8 @@ import (
 )
 
 // naming recognizes object names that differ from run to run, because a controller builds them from
-// random text, a time or a hash.
+// random text, a time or a hash. To match up such objects across runs, it masks the varying parts
+// with *. For example, "backup-x7" in one run and "backup-k2" in another both become "backup-*".
 type naming struct {
 	patterns map[string][]string // patterns such as "backup-*", by resource, longest first
 	fixed    map[objectName]bool // the names that two runs had in common, which are never masked
@@ -23,7 +24,8 @@ type naming struct {
 
 type objectName struct{ resource, name string }
 
-// learn compares the objects of two runs, and derives patterns from the names that differ.
+// learn compares the object names in two runs. It records the names that occur in both as fixed,
+// and derives a pattern for each remaining name from the most similar one in the other run.
 func (n *naming) learn(a, b listing) {
 	for resource := range b {
 		first, second := n.maskedNames(a, resource), n.maskedNames(b, resource)
@@ -122,7 +124,7 @@ type aliases struct {
 	addresses map[string]string
 }
 
-// aliases returns the aliases for all objects in l.
+// aliases returns the placeholders for the random names, UIDs and addresses of all objects in l.
 func (n *naming) aliases(l listing) aliases {
 	names, addresses := map[string]string{}, map[string]string{}
 	for resource, object := range l.all() {
@@ -179,8 +181,10 @@ func keyOf(resource, namespace, name string) string {
 	return resource + " " + strings.TrimPrefix(namespace+"/"+name, "/")
 }
 
-// mentioned returns the resources of the objects whose UID, generated name or address occurs in an
-// object of the resources in referrers. The result may contain duplicates.
+// mentioned finds the resources that must be listed in order to normalize the objects of the
+// resources in referrers. Those objects may contain another object's UID, generated name or
+// address, which can be replaced with a placeholder only if that object is known. The result may
+// contain duplicates.
 func (l listing) mentioned(referrers []string) (resources []string) {
 	text := fmt.Sprint(l.only(referrers))
 	occurs := func(part string) bool { return part != "" && strings.Contains(text, part) }

@@ -23,8 +23,8 @@ import (
 var orderPlan = plan{fault: repeated, place: controllers}
 
 const (
-	// extraReconciles is how often orderPlan reconciles each object after a step. Go iterates over a
-	// map with two entries in the same order seven times out of eight. After 64 reconciles, the
+	// extraReconciles is how many times orderPlan reconciles each object after a step. Go iterates
+	// over a map with two entries in the same order seven times out of eight. After 64 reconciles, the
 	// chance of never having seen the other order is about 1 in 5,000.
 	extraReconciles = 64
 
@@ -35,8 +35,8 @@ const (
 	pauseBetweenRounds = 2 * time.Millisecond
 )
 
-// reorderedRule follows the name of a reordered list in a report. It also distinguishes a
-// reordering from a problem's other changes.
+// reorderedRule is the text that follows the name of a reordered list in a report.
+// keepOnlyOrderProblem also uses it to tell a reordering from other kinds of change.
 const reorderedRule = "has changed its order"
 
 // checkOrder carries out orderPlan after a step; steps are numbered from 1. It returns a *problem
@@ -110,9 +110,10 @@ func newOrderProblem(step int, where place) *problem {
 	return &problem{text: fmt.Sprintf(format, step, list(changes)), changes: changes}
 }
 
-// keepOnlyOrderProblem filters the result of an orderPlan run. So many reconciles may exhaust a
-// fake or a retry limit, so any problem other than a reordered list becomes errNotApplicable, which
-// fails no test. Other results are returned unchanged.
+// keepOnlyOrderProblem filters the result of an orderPlan run, so that only a reordered list can
+// fail the test. Any other problem may be an artifact of the many extra reconciles, which can
+// exhaust a fake or a retry limit, so it is turned into errNotApplicable. Results that are not
+// problems are returned unchanged.
 func keepOnlyOrderProblem(err error) error {
 	found, isProblem := errors.AsType[*problem](err)
 	if !isProblem {

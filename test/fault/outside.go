@@ -20,8 +20,9 @@ import (
 // system outside the cluster. Call it in Setup, with Setup's manager, and pass the result to that
 // system's client. Requests are sent with next, or with [http.DefaultTransport] if next is nil.
 //
-// Plans identify a request by its method and path. A path segment that contains a digit counts as
-// an ID and is written as *, unless it is a version such as v1.
+// Reports and plans (a plan is one fault at one place) identify a request by its method and path,
+// such as "PUT /v1/databases/*". A path segment that contains a digit is assumed to be an ID and is
+// written as *, unless it is a version such as v1.
 //
 // The transport buffers each response in full, so do not use it for a streaming client.
 func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
@@ -31,9 +32,10 @@ func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 	return &outsideTransport{mgr, next}
 }
 
-// Call is like [Transport], but for a client that does not use HTTP. It calls do unless the plan's
-// fault prevents the call. The name, such as "CreateBucket", identifies the call in plans and must
-// be the same in every run.
+// Call lets [Explore] inject faults into a call to an outside system whose client does not use
+// HTTP, and so cannot use [Transport]. It runs do and returns its result, unless a fault is
+// injected. The name, such as "CreateBucket", identifies the call in plans and must be the same in
+// every run.
 //
 // The function do must use the context passed to it and must not modify the caller's variables,
 // because Explore simulates a late call by running do after Call has already returned an error.

@@ -10,27 +10,31 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// Some faults hold back events or a call, and pause until the controllers are idle. Controllers
-// that wait for what is held back may never become idle, so the pause has limits.
+// Some faults delay watch events or an outside call, and let the controllers carry on without them
+// for a while. The run pauses until the controllers are idle, and then delivers what it held back.
+// However, controllers that are waiting for those very events may never become idle, so the pause
+// has limits.
 const (
 	// heldQuiet is how long the controllers must go without a change to count as idle.
 	heldQuiet = 100 * time.Millisecond
 
-	// maxHeldWrites ends the pause for a controller that keeps writing. It is how many requests the
-	// controller may send beyond the total of a run without a fault.
+	// maxHeldWrites ends the pause if a controller keeps writing. During the pause, the controllers
+	// may send this many more requests than they do in a whole run without a fault.
 	maxHeldWrites = 20
 
 	// maxHeld ends the pause for a controller that blocks inside its reconcile.
 	maxHeld = 10 * time.Second
 
-	// maxReaction is how long to wait for a write after an event. The write may never come, because
-	// it may depend on what is held back.
+	// maxReaction is how long to wait for the controllers to react to an event with a write. The write
+	// may never come, because it may depend on what is being held back.
 	maxReaction = 2 * time.Second
 )
 
-// pause waits until the controllers are idle or a limit is reached, and returns their last
-// activity. It must see them idle minLooks times in a row, because on a busy machine time can pass
-// without them having a chance to run.
+// pause waits until the controllers are idle or one of the limits above is reached, and returns
+// what they were doing at that point.
+//
+// A quiet period alone doesn't prove that they are idle, because on a busy machine they may not
+// have had a chance to run. They must therefore also be seen idle minLooks times in a row.
 func (r *run) pause(ctx context.Context) (activity, error) {
 	end, maxRequests := time.Now().Add(deadline.Limit(maxHeld)), r.traffic.count()+r.usualWrites+maxHeldWrites
 	idleChecks, changedAt := 0, r.traffic.lastChange()
@@ -52,9 +56,9 @@ func (r *run) pause(ctx context.Context) (activity, error) {
 	}
 }
 
-// awaitEvents waits until the controllers have received the events of a step, except those of
-// heldResource, and have reacted with a request. Until then they would only seem to be idle.
-// requestsBefore is the number of their requests before the step.
+// awaitEvents waits until the controllers have noticed a step, because until then they would only
+// seem to be idle. They must receive the step's watch events, except those of heldResource, and
+// react by sending a request. requestsBefore is how many requests they had sent before the step.
 func (r *run) awaitEvents(ctx context.Context, step int, heldResource string, requestsBefore int) error {
 	for resource := range r.steps.written[step] {
 		if resource == heldResource || !r.usualEvents[step][resource] {

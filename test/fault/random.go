@@ -15,11 +15,17 @@ import (
 	"strings"
 )
 
-// Random values, such as generated passwords, cannot be compared between runs. This file checks
-// three things about them instead: how they relate to each other (brokenLinks), the text around
-// them (wrongSurroundings), and in which steps they change (wronglyKeptOrChanged).
+// Random values, such as generated passwords, cannot be compared between runs. Instead, this file
+// learns how they behave in the runs without a fault, and checks that they behave the same way
+// after a fault:
+//
+//   - Related values must stay related. For example, two Secrets must hold the same password
+//     (brokenLinks).
+//   - The text around a value must stay the same, such as the rest of a connection URL
+//     (wrongSurroundings).
+//   - A value must change in the same steps as usual, and in no others (wronglyKeptOrChanged).
 
-// relation is a way in which one value can depend on another.
+// A relation is a way in which a value a can depend on a value b, such as by containing its hash.
 type relation struct {
 	holds       func(a, b string) bool
 	broken      string // the words between a and b in the report if the relation does not hold
@@ -27,7 +33,8 @@ type relation struct {
 	isSubstring bool   // b occurs literally in a
 }
 
-// relations are tried in order, and only the first that holds is recorded.
+// relations lists the relations to look for. Only the first one that holds between two fields is
+// recorded.
 var relations = []relation{
 	{holds: func(a, b string) bool { return a == b }, broken: "is not the same as", isSymmetric: true},
 	{holds: strings.Contains, broken: "does not contain", isSubstring: true},
@@ -74,7 +81,7 @@ func certificateIn(text string) *x509.Certificate {
 	return certificate
 }
 
-// link is a relation that two fields had in all runs without a fault.
+// A link records that two fields had the same relation in all runs without a fault.
 type link struct {
 	relation
 	a, b place
@@ -82,7 +89,8 @@ type link struct {
 
 func (l link) holdsIn(s state) bool { return l.holds(s.at(l.a).raw, s.at(l.b).raw) }
 
-// minRandom is the minimum length of a checked value. Shorter values could match by chance.
+// minRandom is the minimum length of a random value that is checked. Shorter values could appear
+// related by chance.
 const minRandom = 4
 
 // incidental matches fields whose changes mean nothing, because any reconcile may rewrite them.
@@ -94,8 +102,9 @@ func (s state) isRestartTime(p place) bool {
 	return s.at(p).plain == someTime && strings.HasPrefix(p.field, ".spec.template.")
 }
 
-// followed returns the fields of s whose behaviour is checked: random values, UIDs and restart
-// times, unless they are too short, incidental or ignored.
+// followed returns the fields of s that this file checks, because their values differ in every run:
+// random values, UIDs and restart times. It leaves out those that are too short, incidental or
+// ignored.
 func (e *expectation) followed(s state) (places []place) {
 	for object, instances := range s {
 		for field := range instances[0] {
@@ -120,7 +129,7 @@ func (e *expectation) runsThatReached(step int) (runs [][]state) {
 	return runs
 }
 
-// findLinks returns the links between all pairs of random fields after step.
+// findLinks learns how the random fields are related after step, by trying every pair of them.
 func (e *expectation) findLinks(step int) (links []link) {
 	var random []place
 	for _, p := range e.followed(e.states[0][step]) {
@@ -164,8 +173,8 @@ func (e *expectation) alwaysHolds(step int, l link) bool {
 	return true
 }
 
-// brokenLinks returns a change for each link that does not hold in got although both fields are
-// set.
+// brokenLinks returns a change for each pair of fields that is normally related after step, but
+// isn't in got. It skips a pair if either field is unset.
 func (e *expectation) brokenLinks(step int, got state) (changes []change) {
 	for _, l := range e.links[step] {
 		bothAreSet := got.at(l.a).raw != "" && got.at(l.b).raw != ""
@@ -211,7 +220,8 @@ func (e *expectation) surroundings(step int, s state, p place) string {
 	return replacerOf(placeholders).Replace(s.at(p).plain)
 }
 
-// usualSurroundings returns the surroundings at p if all runs without a fault agree on them.
+// usualSurroundings returns the text around the random values at p, as surroundings does, provided
+// that it is the same in all runs without a fault.
 func (e *expectation) usualSurroundings(step int, p place) (text string, runsAgree bool) {
 	text = e.surroundings(step, e.states[0][step], p)
 	for _, run := range e.runsThatReached(step) {
@@ -222,8 +232,8 @@ func (e *expectation) usualSurroundings(step int, p place) (text string, runsAgr
 	return text, true
 }
 
-// stays reports whether a field has the same value in two states. Timestamps inside a longer text
-// are ignored, but a value that is only a timestamp must be equal.
+// stays reports whether the field at p has the same value in two states. A timestamp that is
+// embedded in a longer text may differ, but a value that is nothing but a timestamp must be equal.
 func stays(p place, before, after state) bool {
 	a, b := before.at(p), after.at(p)
 	if a.raw == b.raw {
@@ -232,9 +242,10 @@ func stays(p place, before, after state) bool {
 	return a.plain == b.plain && a.plain != someTime && strings.Contains(a.plain, someTime)
 }
 
-// wronglyKeptOrChanged returns the random values that changed between the steps from and to
-// although they stay the same without a fault, and the reverse. before and got are the states after
-// those steps.
+// wronglyKeptOrChanged checks that random values change only when they should. It reports a value
+// that changed between the steps from and to although it normally stays the same, such as a
+// password that was generated again. It also reports a value that stayed although it normally
+// changes. before and got are the states after those two steps.
 func (e *expectation) wronglyKeptOrChanged(from, to int, before, got state) (changes []change) {
 	for _, p := range e.followed(before) {
 		if got.at(p).raw == "" {

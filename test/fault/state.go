@@ -15,9 +15,12 @@ import (
 	"time"
 )
 
-// A state holds objects in the normalized form in which runs are compared. Its keys look like "pods
-// default/web". A key with a generated name, such as "pods default/web-*", can have several
-// objects.
+// A state is a snapshot of the cluster's objects in a form that can be compared between runs. Each
+// object is flattened into its fields, and values that differ between correct runs, such as times
+// and UIDs, are normalized to placeholders.
+//
+// The keys look like "pods default/web". Objects with generated names can share a key, such as
+// "pods default/web-*".
 type state map[string][]fields
 
 // fields are the values of an object by path, such as ".spec.ports[http].port".
@@ -29,7 +32,8 @@ type value struct {
 	plain string // with times, UIDs, generated names and addresses replaced
 }
 
-// place is a field of an object, or the whole object if field is empty.
+// A place identifies a field by its object's key and its path. If field is empty, it stands for the
+// whole object.
 type place struct{ object, field string }
 
 func (p place) String() string { return strings.TrimSuffix(p.object+": "+p.field, ": ") }
@@ -41,7 +45,7 @@ func (p place) resource() string {
 
 func (p place) inStatus() bool { return strings.HasPrefix(p.field, ".status.") }
 
-// at returns the value of a field. It is empty unless there is exactly one such object.
+// at returns the value of the field at p. The value is empty unless exactly one object has p's key.
 func (s state) at(p place) value {
 	if len(s[p.object]) != 1 {
 		return value{}
@@ -49,8 +53,8 @@ func (s state) at(p place) value {
 	return s[p.object][0][p.field]
 }
 
-// state normalizes the objects of the given resources. The other objects in l serve only to
-// recognize their names, UIDs and addresses.
+// state converts the objects of the given resources in l to a state. The other objects in l are
+// used only to recognize references to their names, UIDs and addresses.
 func (n *naming) state(l listing, resources []string) state {
 	s, aliases := state{}, n.aliases(l)
 	for resource, object := range l.only(resources).all() {
@@ -69,8 +73,8 @@ const (
 )
 
 var (
-	// bookkeeping matches the fields that are left out, because they only show when and how often
-	// an object was written, or repeat its key.
+	// bookkeeping matches the fields that a state leaves out, because they only show when and how many
+	// times an object was written, or repeat what its key says.
 	bookkeeping = regexp.MustCompile(`^\.(apiVersion|kind|metadata\.(creationTimestamp|generation|managedFields|name|resourceVersion|` +
 		`annotations\.(deployment\.kubernetes\.io/revision|deprecated\.daemonset\.template\.generation)))$`)
 
@@ -106,7 +110,7 @@ type flattener struct {
 	out                  fields
 }
 
-// add stores all scalars in content, the decoded JSON value at path, in f.out.
+// add flattens content, the decoded JSON value at path, and stores each scalar in it in f.out.
 func (f flattener) add(path string, content any) {
 	if bookkeeping.MatchString(path) {
 		return
@@ -163,7 +167,8 @@ func (f flattener) addList(path string, items []any) {
 	}
 }
 
-// itemKey returns what identifies an item of a list, or "".
+// itemKey returns the key by which a list item is sorted and addressed, such as a container's name.
+// It returns "" if the item has no identifying field.
 func (f flattener) itemKey(item any) string {
 	object, isMap := item.(map[string]any)
 	if !isMap {

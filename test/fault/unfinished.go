@@ -13,12 +13,14 @@ import (
 const unfinishedHint = "an extra reconcile changed %s; if the reconciler relies on its status update to trigger the next reconcile, " +
 	"continue in the same reconcile, or remove IgnoreOwnStatus or the predicate that drops this event"
 
-// hintAtUnfinished adds a hint for each object whose status was changed by orderPlan's extra
-// reconciles after a step. writes holds the requests that those reconciles sent.
+// hintAtUnfinished warns about a reconciler that seems to stop before its work is done. After a
+// step has finished, orderPlan (see order.go) triggers extra reconciles, which should have nothing
+// left to do. hintAtUnfinished adds a hint to the report for each object whose status they changed
+// anyway. writes holds the requests that they sent.
 //
-// Such a change suggests that the reconciler stopped halfway and relies on a reconcile that may
-// never come in a cluster. It is only a hint, because so many reconciles may instead have exhausted
-// a fake or a retry limit.
+// Such a change suggests that the reconciler relies on a further reconcile, which may never come in
+// a real cluster. It doesn't fail the test, because the many extra reconciles may instead have
+// exhausted a fake or a retry limit.
 func (r *run) hintAtUnfinished(ctx context.Context, step int, writes []request) error {
 	var resources []string
 	for _, write := range writes {
