@@ -10,15 +10,18 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// backoffSlack is how much longer a delay may be than the time that its key has been failing.
+// backoffSlack is added to the cap on a delay, so that the cap is not zero at a key's first
+// failure.
 const backoffSlack = time.Second
 
-// backoff is client-go's exponential backoff, capped by how long a key has been failing.
+// backoff is the rate limiter that a controller uses by default to delay the retries of a failing
+// key. It is client-go's exponential backoff with one addition: a delay never exceeds the time for
+// which the key has been failing, plus backoffSlack.
 //
-// client-go doubles the delay after every failure, even if an event triggered the reconcile early,
-// so a few events during a brief outage could postpone the next retry by a quarter of an hour.
-// Without early reconciles the cap has no effect, because each delay is only 5 ms longer than the
-// sum of all earlier ones.
+// The cap matters when events trigger reconciles ahead of the scheduled retry. client-go doubles
+// the delay after each of those failures too, so a few events during a brief outage could postpone
+// the next retry by a quarter of an hour. If every retry waits its full delay, the cap has no
+// effect, because each delay is only 5 ms longer than the sum of all earlier ones.
 type backoff[request comparable] struct {
 	workqueue.TypedRateLimiter[request]
 

@@ -20,9 +20,12 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// coverage compares the kinds that a controller watches with those that its reconciles use. Package
-// keep consults it before skipping an unchanged child, and the debug page uses it to point out
-// kinds that are read but not watched.
+// coverage knows which kinds a controller watches and which kinds its reconciles read. It serves
+// two purposes:
+//
+//   - Before package keep skips an unchanged child, it asks whether the controller would notice a
+//     change to that child (see Watches).
+//   - The debug page points out kinds that are read but not watched (see Hints).
 //
 // A nil *coverage reports no watches and no reads.
 type coverage[request comparable] struct {
@@ -40,9 +43,11 @@ type report[request comparable] struct {
 
 var _ extension.Hinter = (*controller[string])(nil)
 
-// into returns the parent context for all reconciles of a run, with c as its watcher and, if
-// recordReads is set, its read observer. It sets both values even if they are nil, so that a
-// controller started from another controller's reconcile does not inherit them.
+// into returns the context from which the controller derives the context of each reconcile. The
+// context carries c as its reads.Watcher and, if recordReads is set, as its read observer too.
+//
+// Both values are set even if they are nil. Otherwise a controller that is started from another
+// controller's reconcile would inherit that controller's values.
 func (c *coverage[request]) into(ctx context.Context, recordReads bool) context.Context {
 	var observer extension.ReadObserver
 	if c != nil && recordReads {
@@ -91,9 +96,13 @@ func (c *coverage[request]) isManagerCache(cache extension.Cache) bool {
 	return found && managerCache == cache
 }
 
-// Watches implements reads.Watcher. It reports whether every change to a child of this kind queues
-// an owner of a kind that the controller reconciles. A metadata-only watch does not count, because
-// its event can arrive before the change reaches the cache of whole objects.
+// Watches implements reads.Watcher. It reports whether every change to a child of this kind
+// triggers a reconcile of its owner. That requires two watches, as Owns and For set up: one on the
+// child's kind that queues the owner, and one that shows that the controller reconciles the owner's
+// kind.
+//
+// A metadata-only watch on the child does not count, because its event can arrive before the change
+// reaches the cache of whole objects.
 func (c *coverage[request]) Watches(kind schema.GroupKind) bool {
 	all := c.watches()
 	return slices.ContainsFunc(all, func(child kindWatch) bool {

@@ -9,15 +9,17 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// keyQueue gives workers a uniform set of methods for all types of queue.
+// keyQueue lets the workers use any queue in the same way. A controller may run with Wherry's own
+// queue, another priority queue or a plain client-go queue, and each has different methods for
+// taking and requeueing a key.
 type keyQueue[request comparable] struct {
 	take    func() (priorityqueue.Taken[request], bool) // blocks; returns true after shutdown
 	done    func(priorityqueue.Taken[request])
 	requeue func(priorityqueue.AddOpts, priorityqueue.Cause, request)
 }
 
-// newKeyQueue adapts q, which may support causes and priorities, only priorities, or neither.
-// Whatever q does not support is ignored.
+// newKeyQueue adapts q, using the richest interface that it implements. If q does not support
+// priorities or causes (the record of why a key was queued), they are dropped.
 func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[request]) keyQueue[request] {
 	if causal, ok := q.(priorityqueue.Causal[request]); ok {
 		return keyQueue[request]{take: causal.Take, done: causal.Finish, requeue: causal.AddWithCause}

@@ -11,9 +11,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// owns reports whether this controller should reconcile the taken key, which is always true without
-// sharding. With sharding, it drops a key that belongs to another shard and requeues one whose
-// shard cannot be determined.
+// owns reports whether this controller should reconcile a key that a worker took from the queue.
+// Without sharding, the answer is always yes. With sharding, owns asks the shard's router. It drops
+// a key that belongs to another shard, and schedules a retry if the router cannot tell.
 func (c *controller[request]) owns(ctx context.Context, r *run[request], taken priorityqueue.Taken[request]) bool {
 	if c.router == nil {
 		return true

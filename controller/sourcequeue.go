@@ -13,9 +13,12 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// forSources returns the view of q that is passed to sources. client-go's queue is adapted to the
-// PriorityQueue interface, and the default queue is wrapped to record causes. Any other queue is
-// returned unchanged, because a user's source may rely on its type.
+// forSources returns the queue to which the controller's sources add their keys. It depends on the
+// type of q:
+//
+//   - client-go's queue is adapted to the PriorityQueue interface, which some handlers assume.
+//   - The default queue is wrapped so that it records why each key was added (its "cause").
+//   - Any other queue is returned unchanged, because a user's source may rely on its type.
 func forSources[request comparable](q workqueue.TypedRateLimitingInterface[request]) workqueue.TypedRateLimitingInterface[request] {
 	if isClientGoQueue(q) {
 		return ignoringPriorities[request]{q}

@@ -18,8 +18,9 @@ import (
 // ByNamespace is an Options.FairBy function that treats each namespace as a tenant.
 func ByNamespace(req reconcile.Request) string { return req.Namespace }
 
-// hasLeft reports whether err indicates that the cache does not watch key's namespace. There is no
-// need to retry the key, because events will queue it if the namespace is watched again.
+// hasLeft reports whether err means that key's namespace has left the cache, that is, the cache
+// does not watch it. The controller need not retry the key, because events will queue it if the
+// namespace is watched again.
 func hasLeft[request comparable](key request, err error) bool {
 	unwatchedErr, ok := errors.AsType[extension.UnwatchedError](err)
 	if !ok {
@@ -30,8 +31,9 @@ func hasLeft[request comparable](key request, err error) bool {
 	return ok && name.Namespace == unwatchedErr.UnwatchedNamespace()
 }
 
-// isCached reports whether the controller still watches key's object. If it does, an error that
-// satisfies hasLeft must come from another cache, whose events may never queue the key.
+// isCached reports whether key's object is still in the cache that the controller watches. It
+// double-checks hasLeft: if the object is still there, the error must have come from a different
+// cache, so we can't count on an event to queue the key again.
 func (c *controller[request]) isCached(ctx context.Context, key request) bool {
 	name, _ := embedded.Find[types.NamespacedName](key)
 	return slices.ContainsFunc(c.reconciledFeeds(ctx), func(feed extension.Feed) bool {

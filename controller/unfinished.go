@@ -15,9 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-// stateAfter returns the state in which a reconcile leaves its object, for the unfinished-objects
-// metric. known is false after a conflict or a shutdown, since neither says anything about the
-// object.
+// stateAfter classifies the outcome of a reconcile for the metric of unfinished objects, which
+// counts the objects that are waiting, stalled or failing. known is false if the reconcile ended in
+// a conflict or was cut short by a shutdown, since neither says anything about the object.
 func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 	switch {
 	case a.left: // the object's namespace is no longer watched
@@ -36,9 +36,12 @@ func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 	return unfinished.Finished, true
 }
 
-// sweepUnfinished maintains the gauges of unfinished and looping objects, and blocks until the run
-// ends. Once a minute, it forgets objects that disappeared without a reconcile. That happens if a
-// predicate rejects the delete event, or the namespace leaves the cache.
+// sweepUnfinished keeps the gauges of unfinished and looping objects up to date until the run r
+// ends.
+//
+// An object can disappear without a final reconcile, if a predicate rejects its delete event or its
+// namespace leaves the cache. It would then count as unfinished forever, so sweepUnfinished removes
+// these objects once a minute.
 func (c *controller[request]) sweepUnfinished(r *run[request]) {
 	looping := allMetrics().looping
 	looping.add(c.history)
@@ -76,7 +79,8 @@ func (c *controller[request]) AbsenceCheck() func(types.NamespacedName) bool {
 	return func(name types.NamespacedName) bool { return isGone(name, feeds) }
 }
 
-// isGone reports whether it is certain that none of the feeds has an object with this name.
+// isGone reports whether the named object is definitely absent from all the feeds (see
+// reconciledFeeds). It returns false if there are no feeds, or if one has not listed its objects.
 func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 	for _, feed := range feeds {
 		version, known := feed.Version(name)
@@ -87,8 +91,9 @@ func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 	return len(feeds) > 0
 }
 
-// reconciledFeeds returns a feed (a view of the cache) for each kind that the controller's keys
-// refer to. If any feed is unavailable it returns nil, so that no object is considered gone.
+// reconciledFeeds returns a feed, which is a view of the cached objects of one kind, for each kind
+// that the controller reconciles. If any feed is unavailable it returns nil, so that no object is
+// considered gone.
 func (c *controller[request]) reconciledFeeds(ctx context.Context) (feeds []extension.Feed) {
 	for _, src := range c.currentSources() {
 		w := routing.WatchOf(src.source)

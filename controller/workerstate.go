@@ -43,7 +43,7 @@ func (c *controller[request]) bindForDebugPage(rc *reconcileContext[request], wo
 	return true
 }
 
-// errGoexit is the error of a reconcile that ended its goroutine.
+// errGoexit is reported as the result of a reconcile that called runtime.Goexit.
 var errGoexit = errors.New("the reconciler called runtime.Goexit (as Fatal and FailNow of a test do); return an error instead")
 
 // replaceAfterGoexit handles a reconciler that called runtime.Goexit: it marks the reconcile as

@@ -18,11 +18,15 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-// TrackReads reconciles a key again after a change to something that its last reconcile read. It
-// tracks the reads made with the manager's client and the reconcile's context, including a Get that
-// found nothing and objects that enter or leave the result of a List. Events for the key's own
-// object and its children are still governed by For and Owns and their predicates. To filter other
-// events, use WithTrackedEventFilter.
+// TrackReads makes the controller watch whatever its reconciler reads. For example, if reconciling
+// an object reads a Secret, a later change to that Secret reconciles the object again, without a
+// Watches call or a map function.
+//
+// Only the reads of each object's latest reconcile count, and they must use the manager's client
+// and the reconcile's context. A Get is tracked even if it finds nothing, and tracking a List
+// includes the objects that later enter or leave its result. Events for the reconciled object and
+// its children are still governed by For and Owns and their predicates. To filter other events, use
+// WithTrackedEventFilter.
 //
 // Read children in the same form that Owns watches: typed, unstructured or metadata. For example,
 // if Owns watches only the metadata of Deployments but you read a whole Deployment from the cache,
@@ -151,8 +155,9 @@ func (p reportsSkips) Create(e event.CreateEvent) bool {
 	return accepted
 }
 
-// newTracker returns the tracker for TrackReads. It ignores errors from project, so it must be
-// called after sources, which reports them.
+// newTracker returns the source that implements TrackReads, and tells it what For, Owns and Watches
+// already cover. Call blder.sources first, because it reports the errors from blder.project that
+// are ignored here.
 func (blder *TypedBuilder[request]) newTracker(forKind schema.GroupVersionKind) *tracking.Tracker[request] {
 	declared := tracking.Declared{Scheme: blder.mgr.GetScheme(), ForKind: forKind.GroupKind(), Filters: blder.trackedFilters}
 	if blder.hasFor() {

@@ -11,7 +11,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// An eventPriority determines how an event's keys are added to a priority queue.
+// An eventPriority is the priority with which a handler queues the requests for one event. It lets
+// events for unchanged objects, such as resyncs, wait behind real changes. It has no effect on a
+// queue that does not support priorities.
 type eventPriority struct {
 	// withOpts selects AddWithOpts instead of Add even if value is nil, because a user's queue wrapper
 	// may override only that method.
@@ -60,7 +62,8 @@ func enqueue[request comparable](q workqueue.TypedRateLimitingInterface[request]
 	q.Add(req)
 }
 
-// withPriority returns a view of q that adds keys with priority p, unless the caller sets another.
+// withPriority wraps q so that keys are added with priority p by default. Code that adds keys to
+// the result can still choose another priority with AddWithOpts.
 func withPriority[request comparable](
 	q workqueue.TypedRateLimitingInterface[request], p eventPriority,
 ) workqueue.TypedRateLimitingInterface[request] {

@@ -12,13 +12,16 @@ import (
 	"k8s.io/utils/lru"
 )
 
-// This file works out which of the process's controllers made a change, by matching the versions in
-// watch events against those in write responses. Either can arrive first.
+// To detect a reconcile loop, we need to know who made the change behind each watch event, which
+// the event itself does not tell us. This file works it out for the controllers in this process: if
+// a write's response and an event carry the same version of an object, that write may have caused
+// the event. The response and the event can arrive in either order, so both are recorded in a table
+// of recent versions.
 
 // maxVersions is the number of recent changes that are remembered.
 const maxVersions = 4096
 
-// part is the part of an object that a change or a write is limited to.
+// A part says whether a change or a write affects an object's status or the rest of the object.
 type part uint8
 
 const (
@@ -27,8 +30,9 @@ const (
 	mainPart               // anything but the status
 )
 
-// A claim describes a controller's write that may have produced the version in its response. It is
-// only a claim because a no-op write returns the version that an earlier writer produced.
+// A claim describes a controller's write as a candidate for having produced the version in its
+// response. The response alone is no proof, because a no-op write returns the version that an
+// earlier writer produced. version.madeBy checks whether a claim is plausible.
 type claim struct {
 	controller string
 	wokenBy    []string // the controllers whose writes led to this one; nil if it had other causes
@@ -53,7 +57,7 @@ var (
 	versions   = lru.New(maxVersions)
 )
 
-// separator follows the object's name at the start of the ID of a change.
+// separator ends the object's name, which is the first component of a versionID or deletionID.
 const separator = "\x00"
 
 // versionID identifies the change that gave an object its resourceVersion.
@@ -65,7 +69,8 @@ func versionID(obj metav1.Object) string {
 // deletionID identifies a deletion by name and kind, because the server returns no version for it.
 func deletionID(obj target) string { return obj.name + separator + obj.kind }
 
-// withVersion calls f with the record of a change, which f may modify.
+// withVersion calls f with the record of the change id, creating the record if necessary. f runs
+// under versionsMu, and may modify the record.
 func withVersion(id string, f func(*version)) {
 	versionsMu.Lock()
 	defer versionsMu.Unlock()

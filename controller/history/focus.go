@@ -3,16 +3,19 @@
 
 package history
 
-// restPeriods is how many periods to wait after a search for noise finds none.
+// restPeriods is how many periods pass before the next search for noise, if a search finds none.
 const restPeriods = 12
 
-// A focus selects which events of a frequently reconciled key have their old and new objects
-// compared field by field. Since a comparison decodes both objects, and most events are outside
-// changes that play no part in a loop, only two sorts of events are compared:
+// A focus limits the cost of loop detection for a key that is reconciled frequently.
 //
-//   - those of objects that controllers of this process have recently changed
-//   - the first event of each reconcile during a search for noise, that is, for frequent events
-//     that lead to no write (see window.noise)
+// To explain a loop, we compare the old and new object of an event field by field. That is
+// expensive, because it decodes both objects, and most events are outside changes that play no part
+// in a loop. The focus therefore restricts the comparison to two sorts of events:
+//
+//   - Events for objects that a controller in this process changed during the current or the
+//     previous period. A period is the few seconds that one window covers.
+//   - The first event of each reconcile, while we are searching for "noise": frequent events that
+//     lead to no write (see window.noise).
 type focus struct {
 	// written holds the objects that controllers of this process have changed in this period, and
 	// writtenEarlier those of the previous period.
@@ -28,7 +31,8 @@ func (w *window) compares(s *sighting) bool {
 	return searching || w.focus.written[s.target] || w.focus.writtenEarlier[s.target]
 }
 
-// checkSearch ends the search for noise if the window's first loopRuns reconciles show none.
+// checkSearch ends the current search for noise if the window's first loopRuns reconciles have
+// revealed none. The search resumes after restPeriods.
 func (w *window) checkSearch() {
 	if w.focus.periodsToSearch == 0 && w.runs == loopRuns && w.noise(w.sortedFields()) == nil {
 		w.focus.periodsToSearch = restPeriods

@@ -17,8 +17,9 @@ import (
 // order-only changes.
 const maxValue = 4096
 
-// A value summarizes a change to one field. Rather than the field's content, it holds the
-// properties that distinguish progress from a loop.
+// A value summarizes a change to one field, for loop detection. It does not keep the field's
+// content, only the properties that help to tell progress from a loop. For example, a checksum that
+// recurs shows that the field keeps returning to an earlier value.
 type value struct {
 	path      string
 	sum       uint32 // the checksum of the new content

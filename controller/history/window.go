@@ -18,23 +18,28 @@ const (
 	maxEvents  = 100 // the most events, and the most writes, that are examined for one run
 	maxTracked = 200 // the most objects, and the most fields, that a window keeps
 
-	// recent is the number of values remembered for each field. It is also the number of runs after a
-	// write during which someone else's change can count as a reaction to it.
+	// recent is the number of values remembered for each field. It is also how many runs may pass
+	// after a write before someone else's change no longer counts as a reaction to it (see window).
 	recent = 8
 
-	// chain is the number of consecutive unprompted runs after which the controller is considered
+	// chain is how many runs in a row must lack an outside cause before the controller is considered
 	// to be keeping itself busy.
 	chain = 4
 )
 
-// A window collects statistics about the runs (reconciles) of one key during one period. The rules
-// in loop.go use them to decide whether the key is in a loop.
+// A window collects the evidence for deciding whether a key is being reconciled in a loop. It
+// covers one period of a few seconds. The Recorder adds each run (reconcile) of the key to the
+// window, and at the end of the period, the rules in loop.go evaluate the totals.
 //
-// A run is "prompted" if it has an outside cause. That excludes the controller's own writes and
-// "reactions", which are changes that others make in response to those writes, such as a status
-// update on a Deployment that the controller has just changed.
+// The central question is whether the controller is responding to the outside world or keeping
+// itself busy. This file uses three terms for that:
 //
-// A "rest" is an unprompted run that changes nothing, which suggests that the key has converged.
+//   - A "reaction" is a change that someone else makes in response to one of the controller's
+//     writes, such as a status update on a Deployment that the controller has just changed.
+//   - A run is "prompted" if it has an outside cause. The controller's own writes and the reactions
+//     to them are not outside causes.
+//   - A "rest" is an unprompted run that changes nothing, which suggests that the key has
+//     converged.
 type window struct {
 	since, ended time.Time     // when the window began, and when its latest run ended
 	busy         time.Duration // the total duration of the runs
@@ -44,7 +49,7 @@ type window struct {
 	counts
 	trend trend // as of the latest run
 
-	// The object of the most recent run with each effect, as defined at addEffects.
+	// The objects involved in the most recent creation, replacement and growth (see addEffects).
 	lastCreated, lastReplaced, lastGrown target
 
 	focus   focus
@@ -67,7 +72,7 @@ type counts struct {
 	grew, deleted, replaced int // runs with these effects, as defined at addEffects
 }
 
-// A trend describes how a window's runs have gone, up to and including a certain run.
+// A trend is the state that carries over from one run of a window to the next.
 type trend struct {
 	streak   int  // how many runs there have been since the latest prompted one
 	lastRest int  // the number of the latest run that was a rest
@@ -84,7 +89,7 @@ const (
 	fromOutside                // anything else; only such an event prompts a run
 )
 
-// isForeign reports whether the change cannot be traced to one of the controller's writes.
+// isForeign reports whether we lack proof that one of the controller's writes led to the change.
 // Reactions count as foreign, because they are only inferred from their timing.
 func (o origin) isForeign() bool { return o == fromReaction || o == fromOutside }
 
@@ -106,7 +111,7 @@ type field struct {
 	path string
 }
 
-// tally counts the changes of a field.
+// A tally counts the changes to one field during a window, by author and by type of change.
 type tally struct {
 	own, others writer // the changes by the controller, and those by anybody else
 	foreign     int    // changes by others that no write of the controller has led to
@@ -150,14 +155,15 @@ func count(n *int, condition bool) {
 	}
 }
 
-// add counts a run that has ended.
+// add updates the window with a run that has ended. It first decides whether the run was prompted
+// and whether it was a rest, and then counts the run's outcome and its writes.
 func (w *window) add(r *Run, now time.Time) {
 	w.runs++
 	w.busy += r.record.Took.Duration
 	w.ended = now
 
-	// A timer counts as prompting the run unless the previous run asked to be requeued without a
-	// pause. Any cause that cannot be traced to a write also prompts it.
+	// Decide whether the run was prompted. A timer counts as an outside cause, unless the previous run
+	// asked to be requeued without a pause. So does any cause that cannot be traced to a write.
 	previous := w.trend
 	causes := r.record.Causes
 	byTimer := slices.ContainsFunc(causes, planned)
@@ -200,8 +206,9 @@ func isUntraceable(c debugpage.Cause) bool {
 	return slices.Contains([]string{"source", "channel", kindChanged, recheck}, c.Event)
 }
 
-// addEvent counts an event that controller has received, and returns its origin. previous is the
-// trend before the run that handled the event.
+// addEvent works out who caused the event e, updates the counts for its object and the changed
+// fields, and returns its origin. controller is the name of the controller that received the event,
+// and previous is the trend before the run that handled it.
 func (w *window) addEvent(e *sighting, controller string, previous trend) origin {
 	author := authorOf(e.id)
 	o := entry(w.objects, e.target)
@@ -259,16 +266,19 @@ func isHeartbeat(e *sighting) bool {
 	return len(e.values) > 0
 }
 
-// isReaction reports whether the foreign change e is a response to one of the controller's recent
-// writes. o is the changed object's activity, and lastRest is the number of the last rest before e.
+// isReaction guesses whether e, a change by someone else, is a response to one of the controller's
+// writes. That is likely if the controller recently wrote the same object, and either the object
+// has an owner or only its status changed.
+//
+// o is the activity of the changed object, and lastRest is the number of the last rest before e.
 func (w *window) isReaction(e *sighting, o *activity, lastRest int) bool {
 	isChildOrStatus := e.owned || e.part == statusPart
 	if !isChildOrStatus || e.completes() {
 		return false
 	}
 
-	// A creation or update counts only until the next rest, after which the controller is just
-	// waiting for news. A deletion counts regardless of rests.
+	// After a rest, the controller is just waiting for news, so an earlier creation or update no
+	// longer explains the event. A recent deletion still does.
 	cutoff := max(w.runs-recent, 0)
 	recentlyWritten := max(o.changedIn, o.createdIn) > max(cutoff, lastRest)
 	recentlyDeleted := o.deletedIn > cutoff
@@ -297,13 +307,14 @@ func (t *tally) add(v value, own bool) {
 // wrote reports whether v is one of the writer's recent values.
 func (w *writer) wrote(v value) bool { return slices.Contains(w.sums[:min(w.changes, recent)], v.sum) }
 
-// addEffects counts a run's effective writes. current is the trend including that run, which is
-// counted as:
+// addEffects records the writes of r that actually changed something. current is the trend
+// including r. Depending on those writes, the run is added to these counts:
 //
-//   - progress if it wrote an object for the first or second time
-//   - grew if the create event of one object led it to create another of the same kind
-//   - deleted if it deleted any object
-//   - replaced if it deleted an object that was created since the latest prompted run or rest
+//   - progress, if it wrote an object for the first or second time, in the second half of the
+//     period
+//   - grew, if the create event of one object led it to create another of the same kind
+//   - deleted, if it deleted any object
+//   - replaced, if it deleted an object that was created since the latest prompted run or rest
 func (w *window) addEffects(r *Run, current trend) {
 	lastPromptedRun := w.runs - current.streak
 
@@ -361,7 +372,8 @@ func hasCreateEvent(events []*sighting, kind string) bool {
 }
 
 // makeRoom shrinks w.objects if it is full, as can happen with generated names. It drops the
-// objects that the controller has never written, or has deleted once, before the previous run.
+// objects that the controller never wrote. It also drops those that seem to be gone for good,
+// because the controller deleted them just once and did so before the previous run.
 func (w *window) makeRoom() {
 	if len(w.objects) < maxTracked {
 		return

@@ -11,13 +11,17 @@ import (
 	"github.com/wherry-dev/wherry/controller/recovery"
 )
 
-// FairBy serves tenants round-robin within each priority, regardless of how many keys each has. A
-// tenant's own keys stay in order. The tenant function is called on every add, without the queue's
-// lock held. If it is nil, all keys belong to the same tenant.
+// FairBy makes the queue share the workers fairly among tenants, so that a tenant with many keys
+// does not starve the rest. The tenant function maps a key to its tenant, such as its namespace.
+// Within each priority, the queue serves the tenants round-robin, and each tenant's keys in order.
 //
-// With round-robin alone, a tenant with many keys would wait behind all the others over and over.
-// Therefore, while any key has been waiting for at least AgeAfter, every second key taken from its
-// priority is the oldest one, whichever tenant it belongs to.
+// With round-robin alone, the last keys of a busy tenant could wait for a very long time, because
+// all other tenants get a turn between any two of them. So while any key has been waiting for at
+// least AgeAfter, every second key taken from its priority is the oldest one, whichever tenant it
+// belongs to.
+//
+// The tenant function is called on every add, without the queue's lock held. If it is nil, all keys
+// belong to the same tenant.
 func FairBy[T comparable](tenant func(key T) string) Opt[T] {
 	return func(o *Opts[T]) { o.tenant = &tenant }
 }
@@ -36,8 +40,8 @@ func (q *queue[T]) tenantOf(key T) string {
 	return q.tenant(key)
 }
 
-// A line orders the ready entries of one priority. It is implemented by list (first in, first out)
-// and, for a fair queue, by turns.
+// A line holds the ready entries of one priority, and decides which of them is processed next. An
+// ordinary queue uses a list, which is first in, first out. A queue with FairBy uses turns.
 type line[T comparable] interface {
 	pushBack(*entry[T])
 	remove(*entry[T])

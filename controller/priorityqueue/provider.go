@@ -11,15 +11,15 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// init provides metrics for the named queues that an operator creates with client-go, as
-// controller-runtime does.
+// init registers Wherry as client-go's workqueue metrics provider, as controller-runtime does, so
+// that the named queues that an operator creates with client-go export metrics.
 //
-// client-go accepts only the first provider, and any other provider that the program imports should
-// win, so this init must run late. Of the packages whose imports are initialized, Go picks the
-// first by import path, and ours (unlike controller-runtime's) sorts before k8s.io/component-base
-// and most others.
+// client-go accepts only the first provider. If the program imports another one, we want that one
+// to win, so this init must run late. Go initializes a package after its imports, and otherwise in
+// order of import path. Our path (unlike controller-runtime's) sorts before k8s.io/component-base
+// and most others, so we would normally come first.
 //
-// To delay this package, we import net/http/httputil, which has no side effects and whose path
-// sorts late. It also cannot become ready before the other providers, because it depends on
-// net/http just like every package with Prometheus metrics.
+// The blank import of net/http/httputil prevents that. It has no side effects, and its path sorts
+// late. It also depends on net/http, just like every package with Prometheus metrics, so it cannot
+// become ready for initialization before the other providers do.
 func init() { workqueue.SetProvider(metrics.WorkqueueMetricsProvider{}) }

@@ -13,11 +13,14 @@ import (
 // maxFrames limits how many stack frames are searched for the location of a panic.
 const maxFrames = 64
 
-// placeOfPanic identifies the lines of user code that led to the calling goroutine's latest panic.
-// It works only while that panic's deferred calls are running.
+// placeOfPanic returns a string that identifies where user code panicked, so that repeats of one
+// bug can be told from a new bug. It can find the calling goroutine's latest panic only while that
+// panic's deferred calls are running. At any other time, panicked is false.
 //
-// A single line is too little, because two callers of resource.MustParse are two separate bugs. The
-// whole stack is too much, because Wherry can reach the same map function by several paths.
+// The string lists the innermost run of stack frames that belong to user code. The panicking line
+// alone would not be enough, because two callers of resource.MustParse are two separate bugs. The
+// whole stack would be too specific, because Wherry can reach the same map function by several
+// paths.
 func placeOfPanic() (place string, panicked bool) {
 	var callers [maxFrames]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers[:])])

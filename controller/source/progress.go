@@ -22,8 +22,9 @@ type informerHandler interface {
 	cacheapi.MetadataHandler
 }
 
-// progress wraps a handler and records its calls for the objects of the initial list. This lets the
-// controller distinguish a slow handler from one that hangs.
+// progress wraps an event handler and records how it is getting on with the informer's initial
+// list. If the source does not sync in time, the controller uses that record to tell a slow
+// handler, which is worth waiting for, from one that hangs.
 type progress struct {
 	informerHandler
 	optional bool // its source is an OptionalKind
@@ -67,8 +68,9 @@ func (p *progress) end(c *call) {
 	p.lastActive, p.calls = time.Now(), slices.DeleteFunc(p.calls, func(other *call) bool { return other == c })
 }
 
-// behind returns an error describing the handler's progress, or nil if the handler has not been
-// called yet.
+// behind returns an error for a source that is still waiting for its handler. The error says when
+// the handler last made progress, and which object it is working on. The result is nil if the
+// handler has not been called yet.
 func (p *progress) behind() *sources.BehindError {
 	p.mu.Lock()
 	defer p.mu.Unlock()

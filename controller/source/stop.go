@@ -16,8 +16,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
+// This file handles a cache or informer that stops while a source is using it. The response depends
+// on when the source was passed to Watch. A source that was added while its controller was not
+// running is a "setup watch", and the program expects it to last as long as the controller. Sources
+// that were added later may come and go.
+
 // wrapperPatience is how long a setup watch waits for a program's cache wrapper to replace a
-// stopped cache. A setup watch is one that was added while its controller was not running.
+// stopped cache.
 const wrapperPatience = 30 * time.Second
 
 // A cacheStopDetector tells whether the cache that a source was created with has stopped.
@@ -60,8 +65,9 @@ func newStopPolicy(ctx context.Context, name string) stopPolicy {
 	return stopPolicy{name: name, setup: sources.IsSetup(ctx)}
 }
 
-// wait blocks for as long as the handler should stay registered: normally until ctx ends or the
-// informer stops.
+// wait blocks for as long as the source's handler should stay registered with informer. Normally
+// that is until ctx ends or the informer stops. However, a setup watch on an informer that is not
+// Wherry's own keeps its handler until ctx ends.
 func (p stopPolicy) wait(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
 	select {
 	case <-ctx.Done():
@@ -71,8 +77,8 @@ func (p stopPolicy) wait(ctx context.Context, informer cache.Informer, registrat
 		return
 	}
 
-	// This is a setup watch on an informer that may be a wrapper, which could move the handler to a
-	// new informer. Keep the handler, but log an error if the informer stays stopped.
+	// The informer may be a program's wrapper, which could move the handler to a new informer. Give it
+	// time to do so, and log an error if it is still stopped afterwards.
 	if !sleep(ctx, wrapperPatience) {
 		return
 	}

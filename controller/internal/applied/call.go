@@ -46,8 +46,8 @@ type Call struct {
 	// call: if both calls read the same UID, they share a cluster.
 	ReadUID func(context.Context, Want) (types.UID, error)
 
-	// These lists of earlier calls avoid repeated requests. They need no lock, because only this
-	// call's goroutine uses them.
+	// These lists remember the results of comparisons with earlier calls, so that the requests are not
+	// repeated for every child. They need no lock, because only this call's goroutine uses them.
 	otherClusterCalls []*Call // found to be for another cluster
 	timedOutCalls     []*Call // reading the UIDs has timed out
 }

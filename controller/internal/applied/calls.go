@@ -62,7 +62,8 @@ func (c *Calls) Conflict(ctx context.Context, call *Call, want Want) error {
 	return nil
 }
 
-// Begin records the start of call, or rejects it and returns the disputed child responsible. A
+// Begin checks call against the earlier calls for the same set, and records it if it may proceed.
+// If call would lose data or continue a loop, Begin rejects it and returns the disputed child. A
 // rejected call must not write anything.
 func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	c.mu.Lock()
@@ -81,8 +82,10 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	return Child{}, false
 }
 
-// checkDisputes returns the first child over which two calls for one set would lose data or loop.
-// It records each loop that it finds in c.Loops. The caller must hold c.mu.
+// checkDisputes looks for a harmful dispute between two calls for the same set, and returns the
+// first child involved in one. A dispute is harmful if deleting the child would lose data, or if
+// the calls would create and delete it forever. Loops are also recorded in c.Loops. The caller must
+// hold c.mu.
 func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, harmful bool) {
 	dropped := earlier.prunedBy(later)    // wanted only by the earlier call
 	added := later.prunedBy(earlier.Call) // wanted only by the later call
@@ -100,7 +103,8 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 			return want.Child, true
 		}
 
-		// Earlier reconciles may have revealed a loop. Renew its entry on each rejection, or it expires.
+		// Earlier reconciles may have revealed a loop. Each rejection renews our record of that loop,
+		// which would otherwise expire.
 		isKnownLoop := c.Loops.renewIfKnown(later, want.Child)
 		if isKnownLoop {
 			return want.Child, true
@@ -141,8 +145,9 @@ func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	return c.holdersToRetain(call)
 }
 
-// countUndone reports to c.Loops each child for which call has undone the work of another call for
-// the same set. deleted lists the children that call deleted. The caller must hold c.mu.
+// countUndone gathers evidence of loops after call has ended. It reports to c.Loops each child that
+// one call for the set deleted although another needed it. deleted lists the children that call
+// deleted. The caller must hold c.mu.
 func (c *Calls) countUndone(call *Call, deleted []Child) {
 	undone := map[Child]bool{}
 	for _, other := range c.records {

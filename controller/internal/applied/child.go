@@ -22,8 +22,8 @@ func (c Child) String() string {
 	return c.Kind.Kind + " " + c.Key.String()
 }
 
-// Content describes the objects that Kubernetes deletes along with a Namespace or CRD, which is
-// called their holder. It is zero for any other object.
+// Content describes the objects that a "holder" contains. A holder is a Namespace or a CRD, and
+// deleting it makes Kubernetes delete those objects too. For any other object, Content is zero.
 type Content struct {
 	Namespace string           // set for a Namespace, which holds all objects in it
 	Kind      schema.GroupKind // set for a CRD, which holds all objects of its kind

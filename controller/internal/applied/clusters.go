@@ -13,8 +13,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// maxComparison is the timeout for comparing an object on two servers when the clients' configs
-// already suggest different clusters.
+// Two Apply calls can conflict only if they write to the same cluster, but each may use its own
+// client. This file works out whether two clients lead to the same cluster. The evidence is their
+// RESTMappers, their configs, and the UIDs that their servers return for an object.
+
+// maxComparison is the timeout for reading those UIDs if the configs already suggest different
+// clusters.
 const maxComparison = 2 * time.Second
 
 // shareMapper reports whether two calls use the same RESTMapper, and therefore the same cluster.
@@ -42,8 +46,9 @@ const (
 	unknownCluster                        // the configs do not settle it, and a read has failed
 )
 
-// compareClusters determines whether two servers are the same cluster by reading holder, a
-// Namespace or CRD, from both. With unknownCluster, it also returns the failed read's error.
+// compareClusters determines whether the two calls write to the same cluster. It reads holder, a
+// Namespace or CRD, through both clients and compares the UIDs. If the result is unknownCluster, it
+// also returns the error from the read that failed.
 func (s siblings) compareClusters(ctx context.Context, holder Want) (clusterRelation, error) {
 	reads := s.readUIDs(ctx, holder, holder)
 	if reads.likelyApart && !reads.foundOneObject() {
@@ -85,8 +90,8 @@ func (s siblings) readUIDs(ctx context.Context, earlierChild, laterChild Want) u
 	return reads
 }
 
-// foundOneObject reports whether both reads have returned the same object. Two empty UIDs prove
-// nothing, because a fake client sets none.
+// foundOneObject reports whether both reads returned the same object. Two empty UIDs prove nothing,
+// because a fake client does not set UIDs.
 func (r uidReads) foundOneObject() bool {
 	bothFound := r.earlierErr == nil && r.laterErr == nil
 	return bothFound && r.earlierUID != "" && r.earlierUID == r.laterUID

@@ -3,8 +3,9 @@
 
 // Package applied detects when two calls to keep's Apply in one reconcile work against each other.
 //
-// Each call applies a set of children, identified by its owner and field owner. A call is allowed
-// to delete what another call for the same set wants, because that is how a program applies
-// children in stages or replaces one by hand. Calls are rejected only if they would destroy data or
-// really do undo each other.
+// Apply maintains a set of children, which is identified by its owner and field owner. It writes
+// the children that it is given and deletes the rest of the set, so a second call for the same set
+// can delete what the first one wrote. That is allowed, because it is how a program applies
+// children in stages or replaces one by hand. A call is rejected only if it would destroy data, or
+// if the calls really do keep undoing each other. See [Calls] for the details.
 package applied

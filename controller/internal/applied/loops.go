@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// A child is in a loop once calls have undone each other's work on it loopCount times, no more
-	// than loopPause apart.
+	// A child is considered to be in a loop once Apply calls have undone each other's writes to it
+	// loopCount times, with at most loopPause between one time and the next.
 	loopCount = 3
 	loopPause = time.Minute
 
@@ -26,16 +26,17 @@ const (
 //
 // The zero value is ready to use. A nil *Loops remembers nothing.
 type Loops struct {
-	// Untracked guards the warning about children that TrackReads cannot watch. It lives with the
-	// controller because each reconcile may apply them with a new client.
+	// Untracked makes sure that the warning about children that TrackReads cannot watch is logged only
+	// once. It is stored here, once per controller, rather than in the client, because each reconcile
+	// may apply the children with a new client.
 	Untracked sync.Once
 
 	initOnce sync.Once
 	counts   *cache.Expiring // an int for each loopKey
 }
 
-// A loopKey identifies a child of one set. Because a spec change may be a valid reason to replace
-// the child, owner includes the generation, which restarts the count.
+// A loopKey identifies a child of one set. It includes the owner's generation so that the count
+// restarts when the spec changes, which may be a valid reason to replace the child.
 type loopKey struct {
 	owner      Owner
 	fieldOwner string

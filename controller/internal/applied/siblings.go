@@ -70,11 +70,13 @@ func (s siblings) confirmLoss(ctx context.Context, holder Want, lossErr error) e
 	relation, err := s.compareClusters(ctx, holder)
 	switch relation {
 	case apartByConfig:
-		// Record this, so that other holders are not compared, and Calls.End skips these calls.
+		// Remember that the clusters differ, so that we don't compare them again for other holders and
+		// Calls.End skips this pair of calls.
 		s.later.otherClusterCalls = append(s.later.otherClusterCalls, s.earlier)
 		return nil
 	case apartByHolder:
-		// Don't record this, so that other holders are still compared and Calls.End protects them.
+		// This result applies only to this holder, so don't remember it. Other holders must still be
+		// compared, and Calls.End must still protect them.
 		return nil
 	case unknownCluster:
 		return fmt.Errorf("%w (if the sets are in different clusters, both clients must be able to get %s: %w)", lossErr, holder, err)
@@ -83,15 +85,17 @@ func (s siblings) confirmLoss(ctx context.Context, holder Want, lossErr error) e
 	}
 }
 
-// checkShared returns an error if the two children are one object, which the sets cannot share.
+// checkShared returns an error that wraps ErrShared if the two children are the same object, and
+// the two sets would keep overwriting each other's changes to it.
 func (s siblings) checkShared(ctx context.Context, earlierChild, laterChild Want) error {
 	if earlierChild.Child != laterChild.Child || areCompatible(earlierChild, laterChild) {
 		return nil
 	}
 
 	if !shareMapper(s.earlier, s.later) {
-		// The same name often appears in two clusters, so ask the servers only if data is at stake, that
-		// is, if just one call has the Retain rule and the other would undo it.
+		// The calls may write to different clusters, where equal names are common and harmless. Finding
+		// out takes requests, so do it only if data is at stake: one call retains the child, and the
+		// other would undo that protection.
 		dataAtStake := earlierChild.Retained != laterChild.Retained
 		timedOutBefore := slices.Contains(s.later.timedOutCalls, s.earlier)
 		if !dataAtStake || timedOutBefore {
@@ -153,7 +157,8 @@ func (c *Call) wouldDeleteAlong(holder, child Want) bool {
 		return false
 	}
 
-	// A set spares a holder with retained objects, but looks for them only among its own Kinds.
+	// Before a set prunes a holder, it looks for retained objects inside it and spares the holder if
+	// it finds any. But it searches only its own Kinds, so it overlooks a child of another kind.
 	return holder.Content.Has(child.Child) && !slices.Contains(c.Kinds, child.Kind)
 }
 

@@ -28,8 +28,12 @@ const (
 	maxAnswerWait = time.Second
 )
 
-// A Filter is a predicate that rejects the events of one controller's own status writes. Wrap gives
-// each reconcile a copy, which shares the record of recent writes but has its own batches.
+// A Filter is a predicate that rejects the events caused by a controller's "own writes": its writes
+// to the status of the object being reconciled. Each write is announced with Begin, so that Update
+// can recognize its event.
+//
+// Wrap gives each reconcile a copy of the Filter. The copies share the record of recent writes, but
+// each groups its writes into its own batches (see batch).
 //
 // A Filter is safe for concurrent use. Begin, BeginBatch and IsOutdated can be called on a nil
 // Filter, which stands for a controller without IgnoreOwnStatus.

@@ -59,11 +59,12 @@ func (d *Declared) filtersOf(kind schema.GroupKind) []Filter {
 	return slices.DeleteFunc(slices.Clone(d.Filters), func(f Filter) bool { return !d.hasKind(f.Object, kind) })
 }
 
-// ownsFor returns the Owns watches that already cover any children in the results of read. feed is
-// the source of the read's events.
+// ownsFor returns the Owns watches that already report changes to the children among read's
+// results, so that the tracker can leave those events to them. feed stands for the informers from
+// which the tracker receives the events for read.
 //
-// For a cached read, an Owns watch counts only if it uses the same informers. Another informer
-// could deliver its event before the change is visible to the read.
+// If the read is served from the cache, an Owns watch counts only if it uses those same informers.
+// Another informer could deliver its event before the change is visible to the read.
 func (d *Declared) ownsFor(ctx context.Context, read extension.Read, feed extension.Feed) (owns []Owned) {
 	for _, own := range d.Owns {
 		if !d.hasKind(own.Object, read.Kind.GroupKind()) {

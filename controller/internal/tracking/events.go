@@ -52,9 +52,12 @@ func (r *run[request]) eventHandler(w *watch[request]) toolscache.ResourceEventH
 // other would never back off (see ownstatus.batch).
 const messageDelay = time.Minute
 
-// delayOwnMessages returns a predicate that intercepts events for the controller's own status
-// writes. It rejects them and instead queues the object's readers itself once the batch of writes
-// has ended. All other events pass.
+// delayOwnMessages returns a predicate that holds back the events caused by the controller's own
+// status writes, and lets all other events pass.
+//
+// Whether such an event should be delayed is not known until the keep.Status call that made the
+// write has finished. The predicate therefore rejects the event, and later queues the keys that
+// read the object itself: after messageDelay if only messages changed, and otherwise at once.
 func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		keys := append(r.keysOf(w, e.ObjectOld), r.keysOf(w, e.ObjectNew)...)

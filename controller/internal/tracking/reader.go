@@ -57,7 +57,8 @@ func (s *readSet[request]) ObserveRead(ctx context.Context, read extension.Read,
 	return s.track(ctx, read, do)
 }
 
-// needsTracking reports whether s is responsible for queueing the key when read's result changes.
+// needsTracking reports whether read should be recorded. Recording is pointless if the read can
+// never find anything, if For already watches the object, or if the reconcile has returned.
 func (s *readSet[request]) needsTracking(read extension.Read) bool {
 	if !read.IsList {
 		if read.Key.Name == "" {
@@ -126,8 +127,8 @@ func (s *readSet[request]) subscribe(ctx context.Context, read extension.Read) (
 	awaitErr := w.subscription.Await(ctx, read.Key.Namespace)
 	s.noteRead(w, read) // also after an error, so that a later event queues the key
 
-	// When the cache stops watching a kind, all keys with notes for it are queued once, but the new
-	// note may have been added too late to be included.
+	// When the cache stops watching a kind, the keys with notes for it are queued once. Our note may
+	// have come too late for that, so also wait for the kind as if it were missing.
 	if w.feed.IsStopped() {
 		s.noteMissing(read)
 	}
@@ -177,10 +178,12 @@ func (s *readSet[request]) recheckResult(w *watch[request], read extension.Read)
 	})
 }
 
-// recheckIfAhead schedules another reconcile if w has not seen this version of item.
+// recheckIfAhead schedules another reconcile if a live read returned a version of item that the
+// watch w has not seen yet.
 //
-// Usually the event arrives promptly and its reconcile replaces the scheduled one. But a watch that
-// has to relist sends no event for an object that was created and deleted in the meantime.
+// Usually the event for that version arrives promptly, and the reconcile that it triggers replaces
+// the scheduled one. But the event may never come: if the watch has to relist, it reports nothing
+// about an object that was created and deleted in the meantime.
 func (s *readSet[request]) recheckIfAhead(w *watch[request], item runtime.Object) {
 	obj, ok := item.(client.Object)
 	if !ok {

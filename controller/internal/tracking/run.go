@@ -20,7 +20,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// A run is the state of a Tracker from the start of its controller until the controller stops.
+// A run holds the state of a Tracker from the start of its controller until the controller stops.
+// It connects reads with events: readers records what each key's latest reconcile read, and watches
+// receives the events that may affect those reads.
 type run[request comparable] struct {
 	ctx      context.Context // ends when the controller stops
 	queue    workqueue.TypedRateLimitingInterface[request]
@@ -40,8 +42,8 @@ type run[request comparable] struct {
 	peak    int                                  // the maximum of len(readers), for dropGone
 }
 
-// A watch is the subscription to one kind, together with the notes (the recorded reads) that its
-// events are matched against.
+// A watch is the run's subscription to a feed, which stands for the cache's informers of one kind.
+// It also holds the notes (the recorded reads) that the feed's events are matched against.
 type watch[request comparable] struct {
 	feed         extension.Feed
 	subscription extension.Subscription

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// retryInterval is how often to check for kinds that were installed, removed or stopped.
+	// retryInterval is how often to check whether a CRD was installed or removed, or the cache stopped
+	// watching a kind.
 	retryInterval = 5 * time.Second
 
 	// sweepInterval is how often to look for keys whose object disappeared without a reconcile.
@@ -42,7 +43,8 @@ type missingKind[request comparable] struct {
 	notes index[*readSet[request]]
 }
 
-// noteMissing arranges for the key to be queued once the kind of read can be watched.
+// noteMissing handles a read whose kind cannot be watched at the moment. It records the read, so
+// that retryMissing queues the key once a watch becomes possible.
 func (s *readSet[request]) noteMissing(read extension.Read) {
 	key := missingKey{read.Kind, reflect.TypeOf(read.Into), read.Live}
 	s.run.mu.Lock()
@@ -88,8 +90,9 @@ func (r *run[request]) maintain() {
 	}
 }
 
-// endWatches removes the watches for which shouldEnd returns true. It queues their readers, whose
-// next reconciles set up new watches for the kinds that they still read.
+// endWatches removes the watches for which shouldEnd returns true. It queues the keys that were
+// relying on them, so that their next reconciles set up new watches for the kinds that they still
+// read.
 func (r *run[request]) endWatches(shouldEnd func(extension.Feed) bool) {
 	r.subscribeMu.Lock()
 	defer r.subscribeMu.Unlock()
@@ -151,8 +154,9 @@ func (w *watch[request]) pollRemoval() bool {
 // CRD that is reinstalled and removed again between two polls.
 func (w *watch[request]) markPresent() { w.wasRemoved.Store(false) }
 
-// wake queues all readers in notes. It calls forget and collects the readers in one critical
-// section, so that no note can be added in between.
+// wake queues the key of every read that is recorded in notes. forget lets the caller unregister
+// notes: it is called in the same critical section that collects the keys, so that no read can be
+// recorded in between and then be missed.
 func (r *run[request]) wake(notes *index[*readSet[request]], forget func()) {
 	r.mu.Lock()
 	forget()
@@ -166,7 +170,7 @@ func (r *run[request]) wake(notes *index[*readSet[request]], forget func()) {
 	}
 }
 
-// dropGone drops the notes of keys whose object does not exist.
+// dropGone frees the recorded reads of keys whose object no longer exists.
 func (r *run[request]) dropGone() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

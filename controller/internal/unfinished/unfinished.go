@@ -70,7 +70,9 @@ func (n *Note) RetryLimit() time.Duration {
 	return n.retryWithin
 }
 
-// Refine adjusts s, the state derived from a reconcile's result, to reflect the noted condition.
+// Refine corrects s, the state that the controller derived from a reconcile's result, with the
+// condition passed to NoteCondition. Stalled overrides any state, and Reconciling turns Finished
+// into Waiting.
 func (n *Note) Refine(s State) State {
 	switch condition := n.condition.Load(); {
 	case condition != nil && *condition == "Stalled":
