@@ -12,9 +12,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// catchUp lets the manager's caches catch up with the previous leader's last writes, which a cache
-// that was filled before the election may not have received yet. See extension.Cache.CatchUp for
-// the cases in which reads can still miss them.
+// catchUp is called when this replica becomes the leader. A cache that was filled before the
+// election may not have received the previous leader's last writes yet, so catchUp lets each of the
+// manager's caches catch up with them. See extension.Cache.CatchUp for the cases in which reads can
+// still miss a write.
 func (l *lifecycle) catchUp(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, m := range l.groups[stageCaches].currentMembers() {

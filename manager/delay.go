@@ -10,10 +10,12 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// withShutdownDelay returns a context that outlives signal by delay. Calling stop cancels the
-// context immediately and waits for the timer goroutine to exit.
+// withShutdownDelay lets the manager keep running for a while after it is asked to stop. signal is
+// the context that ends with that request, and the returned context ends delay later. Calling stop
+// cancels the returned context immediately and waits for the timer goroutine to exit.
 //
-// If there is no delay or signal has already ended, it returns signal itself, and stop is a no-op.
+// If there is no delay or signal has already ended, the result is signal itself, and stop is a
+// no-op.
 func withShutdownDelay(signal context.Context, delay time.Duration, log logr.Logger) (ctx context.Context, stop func()) {
 	if delay <= 0 || signal.Err() != nil {
 		return signal, func() {}

@@ -22,16 +22,19 @@ import (
 // probe timeout of one second.
 const maxPing = 500 * time.Millisecond
 
-// StallCheck returns a liveness check that fails when a reconcile has been running, or a cache has
-// been lagging, for longer than limit. It covers the controllers, clusters and caches that were
-// added to m or to its shards, and logs which one has stalled.
+// StallCheck returns a liveness check that lets Kubernetes restart an operator that is stuck. The
+// check fails when a reconcile has been running, or a cache has been lagging, for longer than
+// limit. It covers the controllers, clusters and caches that were added to m or to its shards, and
+// logs which one has stalled.
 //
-// Restarting is pointless while m's API server is down, so once a stall has lasted for half the
-// limit, every check also requests the server's /readyz endpoint. If the server is not ready or
-// takes more than half a second to respond, the check passes for another period of limit.
+// In these situations, the check passes even though the operator may be making no progress:
 //
-// The check also passes while the manager's Start is waiting for an indexed kind, so the pod looks
-// healthy. To mark the pod as not ready during that wait, add a [CacheSyncedCheck] for the kind.
+//   - The API server is down, so a restart would not help. To detect this, every check requests the
+//     /readyz endpoint of m's API server once a stall has lasted for half the limit. If the server
+//     is not ready or takes more than half a second to respond, the check passes for another period
+//     of limit.
+//   - The manager's Start is still waiting for the cache of an indexed kind. To mark the pod as not
+//     ready in the meantime, add a [CacheSyncedCheck] for the kind.
 func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 	staller, found := embedded.Find[extension.Staller](m)
 

@@ -25,8 +25,9 @@ func (o *Options) adaptToTest(config *rest.Config) error {
 		}
 	}
 
-	// Keep leader election on, because it requires permissions too. Release the lease on shutdown, so
-	// that a restarted operator doesn't have to wait for it to expire.
+	// Don't turn leader election off, because the test should exercise its RBAC permissions too.
+	// Release the lease on shutdown, so that a restarted operator doesn't have to wait for it to
+	// expire.
 	o.LeaderElectionNamespace = cmp.Or(o.LeaderElectionNamespace, settings.Namespace)
 	o.LeaderElectionReleaseOnCancel = true
 
@@ -34,8 +35,9 @@ func (o *Options) adaptToTest(config *rest.Config) error {
 	o.Metrics.SecureServing = false
 	o.Metrics.FilterProvider = nil
 
-	// Only one manager at a time gets the ports. A second one that is created before the first has
-	// stopped serves nothing, and its controllers appear in the first one's metrics.
+	// The test provides one probe port and one metrics port, so only one manager at a time can listen.
+	// If a second manager is created before the first has stopped, its servers stay disabled, and its
+	// controllers appear in the first manager's metrics.
 	const disabled = "0"
 	o.PprofBindAddress = disabled
 	o.HealthProbeBindAddress = disabled

@@ -12,12 +12,14 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// deletedFact is shown on the page of an object that is marked as deleted.
+// deletedFact is the explanation shown on the page of an object that is missing from the cache.
 const deletedFact = "This object is not in the cache. It was deleted, has never existed, or is not selected by the cache's options."
 
-// markDeleted marks the objects that are not in the cache. It cannot rely on the recorded events,
-// because a predicate may have dropped the delete event, and a deleted child may have the same name
-// as its owner.
+// markDeleted sets the deleted flag on each of the objects that is not in the controller's cache.
+//
+// It asks checker instead of looking for a delete event in the object's history, which would be
+// unreliable: a predicate may have dropped the event, and an event with the right name may be for a
+// child that has the same name as its owner.
 func markDeleted(objects []Object, checker extension.AbsenceChecker) {
 	if len(objects) == 0 {
 		return

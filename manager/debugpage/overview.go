@@ -15,7 +15,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// Shard describes one share of the objects, which a single replica reconciles.
+// Shard describes one shard of a sharded operator, for [Page.ShowShards]. A shard is a share of the
+// operator's objects, and is reconciled by a single replica.
 type Shard struct {
 	Number int    `json:"number"`
 	Owner  string `json:"owner"` // the replica; empty if there is none
@@ -23,16 +24,17 @@ type Shard struct {
 	Page   *Page  `json:"-"`     // nil unless the shard runs or warms up in this process
 }
 
-// ShowShards adds a table of shards to p, along with the controllers and caches from each shard's
-// own page. shards is called for each HTTP request. ShowShards does nothing if p is nil.
+// ShowShards makes p display which replica owns each shard. The controllers and caches of the
+// shards that run in this process are included in p as well. The shards function is called for each
+// HTTP request, to get the current state. ShowShards does nothing if p is nil.
 func (p *Page) ShowShards(shards func() []Shard) {
 	if p != nil {
 		p.shards.Store(&shards)
 	}
 }
 
-// overview merges the current state of p, of the process-wide shared page, and of the shards that
-// run in this process.
+// overview takes a snapshot of everything that the debug page displays. It merges three sources: p
+// itself, the page that is shared by the whole process, and the pages of the shards that run here.
 func (p *Page) overview() Overview {
 	o := Overview{Process: p.process(), Controllers: []Controller{}}
 	o.Cache = slices.Clone(o.Cache) // addCache modifies the slice
@@ -113,8 +115,9 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 	}
 }
 
-// arePacked reports whether all objects of a and b are packed. An empty entry reflects only its
-// options, so it is ignored if the other entry has objects.
+// arePacked returns the Packed flag (the cache stores the objects in encoded form) for the entry
+// that merges a and b. If only one of them has objects, that one decides, because the flag of an
+// empty entry merely reflects the cache's options.
 func arePacked(a, b cache.KindContents) bool {
 	switch {
 	case a.Objects == 0 && b.Objects > 0:

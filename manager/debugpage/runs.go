@@ -49,7 +49,8 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	}
 }
 
-// hasFold reports whether a cell of r has text that is collapsed by default.
+// hasFold reports whether a cell of r contains the fold marker, after which its text is collapsed
+// by default.
 func hasFold(r row) bool { return strings.Contains(strings.Join(r.cells, ""), fold) }
 
 // row returns the table row for r. object is the name of the reconciled object.
@@ -89,8 +90,9 @@ func (r *Run) row(now time.Time, object string) row {
 	return tableRow
 }
 
-// roundedResult rounds the delay in a result such as "requeue after 23h59m51.307191489s". The JSON
-// keeps the exact delay, which test/fault parses.
+// roundedResult makes a result such as "requeue after 23h59m51.307191489s" easier to read by
+// rounding the delay. This is for display only: the JSON output keeps the exact delay, because
+// test/fault parses it.
 func roundedResult(result string) string {
 	const prefix = "requeue after "
 	delay, err := time.ParseDuration(strings.TrimPrefix(result, prefix))
@@ -104,7 +106,8 @@ func roundedResult(result string) string {
 	return prefix + delay.Round(time.Second).String()
 }
 
-// folded merges consecutive runs that wrote nothing and had the same outcome.
+// folded shortens an object's history by merging consecutive runs that wrote nothing and had the
+// same outcome. A merged run shows the longest of their durations and a summary of their causes.
 func folded(runs []Run) (result []Run) {
 	for _, r := range runs {
 		last := len(result) - 1
@@ -128,7 +131,7 @@ func (r *Run) isQuietLike(other *Run) bool {
 }
 
 // briefCauses reduces causes to one entry per object and event type. It drops the details: which
-// fields changed, who changed them, and how often.
+// fields changed, who changed them, and how many times.
 func briefCauses(causes []Cause) (result []Cause) {
 	for _, c := range causes {
 		same := func(other Cause) bool {

@@ -8,9 +8,11 @@ import (
 	"time"
 )
 
-// waiting returns what o is waiting for after its latest run, in the form "Reason: message", or ""
-// if o is not waiting. It also returns "" if o is gone, because a predicate may have dropped the
-// delete event, leaving no later run to end the wait.
+// waiting returns what o's latest reconcile said it was waiting for, such as a missing Secret, in
+// the form "Reason: message". It returns "" if o is not waiting.
+//
+// A deleted object never counts as waiting. If a predicate dropped its delete event, it would not
+// be reconciled again, and would otherwise appear to wait forever.
 func (o *Object) waiting() string {
 	if n := len(o.Runs); n > 0 && !o.deleted {
 		return o.Runs[n-1].Waiting
@@ -39,7 +41,8 @@ func (o *Overview) waits(now time.Time, q query) section {
 				continue
 			}
 
-			// Show the wait even while a reconcile is checking on it. obj is a copy.
+			// Show the object as waiting even while it is being reconciled again. obj is a copy, so it is
+			// safe to modify.
 			obj.RunningSince = time.Time{}
 			s.rows = append(s.rows, row{
 				link:  escaped(Path + c.Name + "/" + obj.Name),

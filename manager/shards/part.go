@@ -17,11 +17,13 @@ import (
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
-// A part is the manager of one shard, and is what Options.Setup receives.
+// A part is the manager of one shard. A replica (one process of the operator) creates a part for
+// each shard that it runs, and passes it to Options.Setup, which adds the controllers.
 //
-// Most kinds are "divided": each shard caches only its own share of the objects. "Widening" a kind
-// makes every shard cache all of its objects instead. The router widens a kind if an event for one
-// of its objects may concern an object in another shard.
+// The part also tracks how its cache stores each kind. Most kinds are "divided": each shard caches
+// only its own share of the objects. That doesn't work if an event for one object may concern an
+// object in another shard, because that shard would never see the event. The router then "widens"
+// the kind, which makes every shard cache all of its objects.
 type part struct {
 	manager.Manager
 	replica       *replica
@@ -106,8 +108,9 @@ func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	p.setupDone = true
 	maps.Copy(r.widened, p.widened)
 	if p.outdated {
-		// Start over with the kinds widened from the beginning. This usually happens because Setup
-		// added an index for a kind before the controller that watches it.
+		// A kind was widened after the cache had already divided it, usually because Setup added an index
+		// for the kind before the controller that watches it. Start over with a new manager, for which
+		// r.widened lists the kind from the beginning.
 		return r.setUp(shard, count, holder)
 	}
 	return p, nil

@@ -25,8 +25,12 @@ type (
 	cacheOnlyKey struct{}
 )
 
-// A dividedKind is the selector that restricts a shard's cache to its share of a kind's objects.
-// The cache also notifies it of reads that may have missed objects in other shards.
+// A dividedKind is the selector that restricts a shard's cache to its own share of a kind's
+// objects.
+//
+// Such a cache can mislead a reconciler, because objects in other shards appear not to exist. The
+// cache therefore calls Missed and Listed for the reads that may be affected, so that we can return
+// an error or warn the user.
 type dividedKind struct {
 	sharding.Selector
 	part  *part
@@ -52,8 +56,11 @@ func (k *dividedKind) Missed(ctx context.Context, key client.ObjectKey) error {
 	return err
 }
 
-// Listed warns the user that a List omits the objects of other shards. A List in the event handler
-// of an undivided kind is exempt, because every shard receives the event, and between them they see
+// Listed is called for each List, and warns the user if the result omits the objects of other
+// shards.
+//
+// There is no warning for a List in an event handler if every shard caches all objects of the
+// event's kind. Every shard then receives the event and runs the same List, so together they see
 // all objects.
 func (k *dividedKind) Listed(ctx context.Context, namespace string) {
 	if namespace != "" && !k.byUID {

@@ -26,7 +26,8 @@ var unowned = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 
 func init() { metrics.Registry.MustRegister(unowned) }
 
-// status holds the state behind a replica's log messages, metrics and debug page.
+// status holds what a replica needs in order to report on its shards in the log, in metrics and on
+// the debug page.
 type status struct {
 	// page is the debug page of the manager from NewManager, or nil if it has none.
 	page *debugpage.Page
@@ -42,15 +43,18 @@ type status struct {
 	freeSince time.Time
 }
 
-// tell rate-limits a log message. For each subject, it calls log at most once per interval, or just
-// once if interval is 0.
+// tell calls log unless it has done so for the same subject within the last interval, which keeps a
+// lasting condition from flooding the log. If interval is 0, each subject is logged only once.
 func (s *status) tell(subject string, interval time.Duration, log func()) {
 	limiter, _ := s.limiters.LoadOrStore(subject, &rate.Sometimes{First: 1, Interval: interval})
 	limiter.(*rate.Sometimes).Do(log)
 }
 
-// report is called after each survey of the leases. It logs why this replica is waiting, which
-// limitations apply and which shards are unowned, and updates the wherry_shards_unowned metric.
+// report tells the user about the state of sharding. It is called with each new survey, which is a
+// snapshot of the leases that shows which replicas exist and which shards they hold.
+//
+// It logs why this replica is waiting, which limitations apply and which shards have no owner, and
+// it updates the wherry_shards_unowned metric.
 func (r *replica) report(survey *survey) {
 	s := &r.status
 	if survey.conflict != "" {

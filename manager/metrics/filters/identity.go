@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxReason caps the characters in a reason, because it is cached and can quote the caller's
-	// input.
+	// maxReason limits the length, in characters, of the reason for rejecting a token. Reasons are
+	// cached and can quote the caller's input, so they could otherwise use a lot of memory.
 	maxReason = 1000
 
 	// minSecret is the shortest token segment that is redacted. Shorter segments would match ordinary
@@ -24,15 +24,16 @@ const (
 	redacted = "[redacted]"
 )
 
-// identity is the result of a token review.
+// An identity is the API server's verdict on a bearer token: either the user that the token belongs
+// to, or the reason why it was rejected.
 type identity struct {
 	user   *authenticationv1.UserInfo // nil if the token was rejected
 	reason string                     // why the token was rejected; safe to log
 }
 
-// rejection returns the identity of a rejected token, with the token redacted from reason. The API
-// server relays its authenticators' errors, which may quote all or part of the token, such as a
-// JWT's signature.
+// rejection returns the verdict for a rejected token. It removes the token from reason so that
+// reason is safe to log. This is necessary because the API server passes on its authenticators'
+// errors, which may quote all or part of the token, such as a JWT's signature.
 func rejection(reason, token string) identity {
 	reason = strings.ReplaceAll(reason, strconv.Quote(token), redacted)
 	reason = strings.ReplaceAll(reason, token, redacted)
