@@ -11,8 +11,9 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// expiryCollector is a Prometheus collector for the expiry time of a server's certificate. It
-// fetches the current certificate on every scrape.
+// expiryCollector exports the time at which the webhook server's certificate expires as a
+// Prometheus metric. It fetches the certificate on every scrape, so that the metric follows
+// renewals.
 type expiryCollector struct {
 	desc           *prometheus.Desc
 	getCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
@@ -34,7 +35,7 @@ func exportExpiry(address string, getCertificate func(*tls.ClientHelloInfo) (*tl
 
 func (c *expiryCollector) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
 
-// Collect reports nothing if there is no certificate.
+// Collect implements prometheus.Collector. It omits the metric if there is no certificate.
 func (c *expiryCollector) Collect(ch chan<- prometheus.Metric) {
 	// There is no TLS connection here, so a user's GetCertificate may panic if it relies on one.
 	defer func() { _ = recover() }()

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// noItem is the index for an item that has no counterpart in the old list.
+	// noItem stands in for the old index of an item that has no counterpart in the old list.
 	noItem = -1
 
 	// maxSearchedLists is how many levels of nested lists are matched by content. It bounds the cost,
@@ -17,11 +17,13 @@ const (
 	maxSearchedLists = 8
 )
 
-// matchItems pairs the items of a list before and after a defaulter has changed it. For each item
-// of after, it returns the index of that item in before, or noItem if the item is new. depth is the
-// number of lists that enclose this one.
+// matchItems works out which items of a JSON list correspond to each other before and after a
+// defaulter has changed the list. Comparing by index alone would go wrong as soon as the defaulter
+// inserts, removes or moves an item, for example by adding a container at the front.
 //
-// Items are matched by content first, then by name, and finally by position.
+// For each item of after, the result holds the index of that item in before, or noItem if the item
+// is new. Items are matched by content first, then by name, and finally by position. depth is the
+// number of lists that enclose this one.
 func matchItems(before, after []any, depth int) []int {
 	m := newMatching(before, after)
 

@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// blameStored checks whether err, the error from decoding an object in req, was caused by a value
-// in the stored object (req.OldObject). If so, it returns an error that points to the stored
-// object, because the user would otherwise search a manifest that may well be correct. If not, it
-// returns err.
+// blameStored improves err, the error from decoding an object in req, if the bad value comes from
+// the object that is already stored in the cluster (req.OldObject). The new error says so, because
+// the user would otherwise look for the mistake in a manifest that may well be correct. If the
+// stored object is not to blame, blameStored returns err.
 //
 // scratch is an empty object of the webhook's type, which blameStored overwrites.
 func blameStored(err error, req Request, decoder Decoder, scratch runtime.Object) error {

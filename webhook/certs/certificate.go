@@ -28,8 +28,9 @@ type certificate struct {
 // issue creates a certificate for hosts, along with its CA. Both expire at now plus lifetime, where
 // now is the API server's time.
 func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate, error) {
-	// now may come from a proxy whose clock is fast, so if the local time is earlier, extend the
-	// validity period back to it. The expiry stays the same.
+	// now is taken from an HTTP Date header, which may have been set by a proxy whose clock is fast.
+	// To be safe, start the validity period from the local time if that is earlier. The expiry stays
+	// the same.
 	clockLead := max(0, time.Until(now))
 	validity := pki.Validity{Now: now.Add(-clockLead), Lifetime: clockLead + lifetime}
 
@@ -78,9 +79,9 @@ func (c *certificate) validAt(now time.Time) bool {
 
 // due reports whether c is due for renewal, meaning that less than a third of its life remains.
 //
-// Its life is the validity period minus the pki.ClockSkew backdating, capped at lifetime. The cap
-// matters if the local clock is slow, because the period then starts long before the certificate
-// was issued.
+// We don't know exactly when c was issued, so its life is estimated as its validity period minus
+// the pki.ClockSkew by which it was backdated. The estimate is capped at lifetime, because a slow
+// local clock makes the period start long before the certificate was issued (see issue).
 func (c *certificate) due(now time.Time, lifetime time.Duration) bool {
 	return c.Leaf.NotAfter.Sub(now) < min(lifetime, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-pki.ClockSkew)/3
 }

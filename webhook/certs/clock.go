@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// clockTolerance is the granularity of the offset between the two clocks. Smaller differences are
-// ignored, because a Date header is only accurate to the second and takes time to arrive.
+// clockTolerance is the smallest difference between the local clock and the API server's that we
+// take into account. Differences are truncated to a multiple of it, because a Date header is only
+// accurate to the second and takes time to arrive.
 const clockTolerance = time.Minute
 
 // A serverClock estimates the API server's time from the Date headers of its responses. That is the

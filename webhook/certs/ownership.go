@@ -18,12 +18,13 @@ import (
 // webhook.
 const conversionCA = `{"f:spec":{"f:conversion":{"f:webhook":{"f:clientConfig":{"f:caBundle":{}}}}}}`
 
-// disownCAs removes the field manager of the caBundle from each CRD, so that the CRD can be rolled
-// back to a release without a conversion webhook.
+// disownCAs gives up our field ownership of the caBundle in each CRD, so that the user can roll the
+// CRD back to a release that has no conversion webhook.
 //
-// If the caBundle had another manager, a server-side apply of the older release would preserve it,
-// and the API server would reject the resulting CRD. An unmanaged caBundle is removed along with
-// its webhook, but survives any other apply.
+// Server-side apply preserves fields that another manager owns. If we owned the caBundle, applying
+// the older release would remove the rest of the webhook but leave the caBundle behind, and the API
+// server would reject the resulting CRD. A caBundle that nobody owns is removed along with its
+// webhook, but survives any other apply.
 func (k *keeper) disownCAs(ctx context.Context) (errs error) {
 	ctx, cancel := context.WithTimeout(ctx, syncLimit)
 	defer cancel()

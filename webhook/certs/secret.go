@@ -27,7 +27,8 @@ const (
 var errForeignSecret = errors.New("the Secret holds a certificate that this operator did not create: " +
 	"use a different Secret, or delete this one if it is yours and nothing else uses it")
 
-// state is the decoded content of the Secret.
+// state is the decoded content of the Secret in which the replicas share their certificate. Its CAs
+// are copied to the "targets": the webhook configurations and CRDs that call this server.
 type state struct {
 	current *certificate        // the certificate to serve
 	next    *certificate        // its successor during a renewal; otherwise nil

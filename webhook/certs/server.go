@@ -74,7 +74,9 @@ func newKeeper(config *rest.Config, o Options) (*keeper, error) {
 	}, err
 }
 
-// renewingServer is a webhook server that runs a keeper to maintain its certificate.
+// renewingServer is the webhook server that NewServer returns. Alongside the ordinary server, it
+// runs a keeper, which renews the certificate and injects its CA into the "targets": the webhook
+// configurations and CRDs named in Options.
 type renewingServer struct {
 	*webhook.DefaultServer
 	keeper  *keeper
