@@ -4,7 +4,8 @@
 // Package extension declares optional interfaces for the features that Wherry's types add to
 // controller-runtime's API.
 //
-// Because a released interface cannot gain methods, other packages detect these features at run
-// time. Each implementation also asserts its interface at compile time, so that the compiler checks
-// both sides of the call.
+// Adding a method to a released interface such as cache.Cache would break its other
+// implementations. Wherry's types therefore offer their extra methods through the interfaces
+// declared here, and callers check for them at run time. Each implementation also asserts its
+// interface at compile time, so that the compiler checks both sides of the call.
 package extension

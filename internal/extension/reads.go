@@ -32,7 +32,9 @@ type Read struct {
 	Fields fields.Selector // may be nil
 }
 
-// ReadObserver intercepts the reads whose context carries it. It must be safe for concurrent use.
+// A ReadObserver intercepts a client's Get and List calls. This is how a controller learns what its
+// reconciles read, for example to implement TrackReads. To install one, store it in the context of
+// the reads under ReadObserverKey. It must be safe for concurrent use.
 type ReadObserver interface {
 	// ObserveRead either calls do to perform the read and returns its error, or rejects the read with
 	// an error of its own.
@@ -81,7 +83,8 @@ type Subscription interface {
 	Cancel() error
 }
 
-// Hinter is implemented by a controller that can offer advice to its author.
+// Hinter is implemented by a controller that can point out likely mistakes in its setup. The debug
+// page displays the hints.
 type Hinter interface {
 	// Hints returns sentences without a subject, such as "reads Secret, but does not watch it".
 	Hints() []string

@@ -8,8 +8,11 @@ import (
 	"sync/atomic"
 )
 
-// Live asks a client to bypass its cache. The request travels in the context, so it reaches the
-// client through any wrapper.
+// Live is a request to read from the API server instead of the cache. It travels in the context, so
+// it reaches the client through any wrapper.
+//
+// The caller passes the context from Into to a read, and can check Granted afterwards. The client
+// uses GrantLive.
 type Live struct{ granted atomic.Bool }
 
 type liveKey struct{}

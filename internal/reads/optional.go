@@ -3,7 +3,9 @@
 
 package reads
 
-// OptionalLabel marks a list request as optional. No object carries this label, so selecting the
-// objects without it doesn't affect the result. The selector is visible to authorization webhooks,
-// however, which lets package operatortest avoid reporting the request's permission as missing.
+// OptionalLabel marks a list request that the operator can do without. Package operatortest reports
+// the permissions that an operator lacks, and should not report the one for this request.
+//
+// To mark a request, select the objects that don't have this label. No object has it, so the result
+// is the same, but the selector is visible to authorization webhooks and hence to operatortest.
 const OptionalLabel = "wherry.dev/optional-read"

@@ -14,7 +14,8 @@ import (
 // leader election Lease.
 const AllReplicas = "shards.wherry.dev"
 
-// Shard is implemented by the manager of a shard.
+// Shard is implemented by the manager of a shard. A controller that is added to that manager calls
+// NewRouter to get the Router for its requests.
 type Shard interface {
 	NewRouter(controller string, needsElection bool) Router
 }

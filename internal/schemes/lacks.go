@@ -10,8 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Lacks reports whether the type of obj must be added to scheme before its kind can be determined.
-// If scheme is the default scheme, the types from k8s.io/api need not be added.
+// Lacks reports whether the kind of obj cannot be determined because its type is missing from
+// scheme. If scheme is defaultScheme, the types from k8s.io/api never count as missing, because
+// programs don't have to register them.
 func Lacks(scheme, defaultScheme *runtime.Scheme, obj runtime.Object) bool {
 	if _, _, err := scheme.ObjectKinds(obj); !runtime.IsNotRegisteredError(err) {
 		return false

@@ -12,8 +12,9 @@ import (
 // ownCertificateFile is the file in Settings.CertDir that NoteOwnCertificate writes.
 const ownCertificateFile = "own-certificate.txt"
 
-// NoteOwnCertificate tells the test which files the webhook server would have read in a pod,
-// because that is where an operator that issues its own certificate writes it.
+// NoteOwnCertificate records the certificate and key paths that the webhook server was configured
+// with, before the test's settings override them. An operator that issues its own certificate
+// writes it to those paths, so the test needs them in order to find it.
 func (s Settings) NoteOwnCertificate(certFile, keyFile string) {
 	// Errors can be ignored here: the test will report that it found no trusted certificate.
 	certFile, _ = filepath.Abs(certFile)

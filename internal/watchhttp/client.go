@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Late selects what client-go does with a watch whose response headers do not arrive in time.
+// Late selects how a watch behaves if the server does not send its response headers in time.
 type Late bool
 
 const (
@@ -24,8 +24,9 @@ const (
 	End Late = true
 )
 
-// Client returns a client like c, except that c.Timeout applies only to the response headers. The
-// body, which streams the watch events, can stay open indefinitely.
+// Client returns an HTTP client for watches that is otherwise like c. Normally c.Timeout covers the
+// whole response, and would cut off a healthy watch. In the returned client, it applies only to the
+// response headers, so the body that streams the events can stay open indefinitely.
 func Client(c *http.Client, late Late) *http.Client {
 	if c.Timeout <= 0 {
 		return c
