@@ -54,8 +54,8 @@ func rootCommand(out io.Writer) *cobra.Command {
 
 // checkUsage makes cmd and its subcommands report wrong arguments with a one-line error.
 func checkUsage(cmd *cobra.Command) {
-	// Given an unknown subcommand, a pure group such as add would print its help and exit
-	// successfully. Make it runnable, so that cobra validates its arguments.
+	// A command such as add only groups its subcommands. Given an unknown one, cobra would print the
+	// help and exit successfully. Make the command runnable, so that cobra validates its arguments.
 	if !cmd.Runnable() {
 		cmd.Args, cmd.SuggestionsMinimumDistance = noSubcommand, 2
 		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }

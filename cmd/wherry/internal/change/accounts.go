@@ -14,7 +14,7 @@ import (
 // scaffoldAccount is the name that the templates give to the operator's service account.
 const scaffoldAccount = "controller-manager"
 
-// OnBrokenBindings is the title for a list of BrokenBindings.
+// OnBrokenBindings is the heading to print above the result of BrokenBindings.
 const OnBrokenBindings = "These bindings refer to a service account that is not in the manifests, " +
 	"so the operator does not get their roles.\n" +
 	"In their files under config, set subjects to the operator's service account:"
@@ -33,8 +33,10 @@ type manifest struct {
 	}
 }
 
-// BrokenBindings describes the role bindings in the rendered manifests that still refer to the
-// scaffold's service account, although the user has renamed it.
+// BrokenBindings finds role bindings that grant their role to a service account that no longer
+// exists. This happens when the user has renamed the operator's service account, and a command then
+// adds a binding that uses the name from the templates. rendered is the output of kustomize, and
+// the result has one line for each broken binding.
 //
 // References to other accounts, such as Prometheus's, are not checked, because those accounts may
 // already exist in the cluster.

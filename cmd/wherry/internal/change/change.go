@@ -34,7 +34,8 @@ import (
 // tool itself, or all of an operator's dependencies.
 const ToolTimeout = 15 * time.Minute
 
-// A Verb is one command that changes a project.
+// A Verb is a command that changes a project, such as wherry add kind or wherry promote. It only
+// makes the edits, and leaves it to Run to write them to disk and check the result.
 type Verb interface {
 	// Apply makes the change in the project's draft.
 	Apply(ctx context.Context, p *project.Project) (Result, error)
@@ -42,12 +43,14 @@ type Verb interface {
 
 // A Result holds a verb's messages for the user.
 type Result struct {
-	// Advice holds sentences and listings. Empty strings are not printed.
+	// Advice holds the paragraphs to print after the list of changed files. Empty strings are skipped,
+	// so a verb can append optional advice without checking it.
 	Advice []string
 	// Next is the suggested next step. It defaults to make test.
 	Next string
-	// LeftToUser is set by a verb that expects the user to fix compile errors. The errors are then
-	// listed under this title, and do not make the change fail.
+	// LeftToUser is set by a verb that may break the build on purpose. For example, promoting a
+	// version with different fields breaks the code that uses the old ones. Run then keeps the change,
+	// and lists the compile errors under this heading.
 	LeftToUser string
 }
 
@@ -109,8 +112,9 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 	return Report{result, p.Files.Written(), removed}, err
 }
 
-// canUse reports whether the Wherry package pkg declares name, as seen from the project in dir. The
-// project may use an older Wherry than this command, or its vendor directory may lack the package.
+// canUse reports whether new code in the project in dir can use the declaration called name from
+// the Wherry package pkg. It may be unavailable because the project uses an older Wherry than this
+// command, or because its vendor directory lacks the package.
 func canUse(ctx context.Context, dir, pkg, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
@@ -152,7 +156,8 @@ func Listing(title string, lines []string) string {
 	return title + "\n  " + strings.Join(slices.Compact(slices.Sorted(slices.Values(lines))), "\n  ")
 }
 
-// Refusal returns the Listing of places as an error, or nil if there are no places.
+// Refusal returns an error that lists the places where the user has to fix something, formatted as
+// by Listing. It returns nil if there are no places.
 func Refusal(title string, places []string) error {
 	if len(places) == 0 {
 		return nil

@@ -29,8 +29,8 @@ type compileCheck struct {
 // A compilation is the result of type-checking a project.
 type compilation struct {
 	errors []compileError
-	// incomplete is set if a package could not be found or the go command failed. The list of
-	// errors is then unreliable.
+	// incomplete explains why the check could not finish: a package could not be found, or the go
+	// command failed. If it is not nil, the list of errors is unreliable.
 	incomplete error
 }
 
@@ -52,11 +52,11 @@ func compileBefore(ctx context.Context, p *project.Project) compileCheck {
 	return compileCheck{p.Files.Dir, p.Files.Has("vendor/modules.txt"), compile(ctx, p.Files.Dir)}
 }
 
-// check recompiles the project and fails if there are new compile errors. Existing errors are
-// returned as advice.
+// check compiles the project again after the change, and fails if there are new compile errors.
+// Errors that existed before are not the change's fault, so they are only listed in the advice.
 //
-// If leftToUser is not empty, new errors are tolerated too, and the advice lists all errors under
-// that title.
+// If leftToUser is not empty, the command expects to break the build (see Result.LeftToUser). New
+// errors are then tolerated too, and the advice lists all errors under that heading.
 func (c compileCheck) check(ctx context.Context, leftToUser string) (advice string, err error) {
 	if c.before.incomplete != nil {
 		return fmt.Sprintf("The new code was not compiled, because the project did not compile before: %v", c.before.incomplete), nil
@@ -133,8 +133,9 @@ func errorsOf(pkg *packages.Package) []packages.Error {
 	return errs
 }
 
-// onlyOlderGoFails reports whether the project uses a newer Go than this command was built with,
-// and compiles with that version. In that case, any errors come from new language features.
+// onlyOlderGoFails reports whether the errors in pkgs are false alarms. The type checker is built
+// into this command, so it can reject code that uses features of a newer Go. If the project uses a
+// newer Go and its own go command reports no errors, the code is fine.
 func onlyOlderGoFails(pkgs []*packages.Package) bool {
 	var errs []packages.Error
 	for pkg := range packages.Postorder(pkgs) {

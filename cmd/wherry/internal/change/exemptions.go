@@ -14,7 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// onStaleExemptions is the title for a list of staleExemptions.
+// onStaleExemptions is the heading to print above the result of staleExemptions.
 const onStaleExemptions = "Warning: these webhooks exempt the wrong namespace, so they can keep their own operator from starting.\n" +
 	"kustomize takes the name from the operator's Namespace object. Do not delete that object in an overlay.\n" +
 	`To leave it out, give it the annotation config.kubernetes.io/local-config: "true".`
@@ -43,9 +43,11 @@ func (w webhook) exempts(namespace string) bool {
 	return false
 }
 
-// staleExemptions describes the webhooks whose Service an overlay has moved to another namespace,
-// but which still exempt originalNamespace instead of the new one. rendered is the output of the
-// kustomization in folder.
+// staleExemptions finds webhooks that exempt the wrong namespace, and describes each in one line.
+//
+// A webhook can exempt the operator's namespace, so that the operator can start while the webhook
+// is down. If an overlay moves the operator out of originalNamespace, the exemption has to move
+// with it. rendered is the output of the kustomization in folder.
 func staleExemptions(folder, rendered, originalNamespace string) (stale []string) {
 	for document := range strings.SplitSeq(rendered, "\n---\n") {
 		var configuration struct{ Webhooks []webhook }

@@ -22,7 +22,8 @@ import (
 // check of their own.
 var partsOfDefault = []string{"config/crd", "config/rbac", "config/manager", "config/webhook", "config/network-policy"}
 
-// A renderCheck remembers which kustomizations rendered successfully before a change.
+// A renderCheck detects a change that breaks the project's manifests. renderBefore records which
+// kustomizations render before the change, and check verifies that they still do afterwards.
 type renderCheck struct {
 	dir         string
 	projectName string
@@ -31,8 +32,9 @@ type renderCheck struct {
 	// working holds the directories that must render after the change.
 	working []string
 
-	// broken holds the directories that failed to render, limited to config/default and those that the
-	// change edits. Others may fail merely because they are components or require flags.
+	// broken holds the directories that already failed to render, and that the user should be told
+	// about: config/default and those that the change edits. Failures elsewhere are ignored, because a
+	// kustomize component or an overlay that requires flags cannot be rendered this way.
 	broken []string
 }
 
@@ -95,8 +97,9 @@ func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 	return c
 }
 
-// check renders the kustomizations again and fails if the change has broken one. The advice lists
-// BrokenBindings, staleExemptions, and the directories that remain broken.
+// check renders the kustomizations again, and fails if the change has broken one. Lesser problems
+// are returned as advice: bindings to a missing service account, webhooks that exempt the wrong
+// namespace, and directories that failed to render both before and after the change.
 func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 	var bindings, exemptions []string
 	for _, folder := range c.working {

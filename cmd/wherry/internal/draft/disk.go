@@ -18,13 +18,13 @@ import (
 	"github.com/rogpeppe/go-internal/lockedfile"
 )
 
-// Commit writes the changes to disk and then calls finish, which may write the files that match the
-// glob patterns in generated.
+// Commit writes the draft to disk and then calls finish, which typically runs code generators and
+// checks the result. generated holds glob patterns for the files that finish may write.
 //
-// If either step fails, Commit restores both the changed and the generated files, and the error
-// reports whether the rollback succeeded. Other files are left alone, because the user may be
-// editing them. If someone else has saved one of the changed files in the meantime, their version
-// is backed up, and the error says where.
+// If either step fails, Commit restores the files that the draft changed and those that match
+// generated, and the error reports whether this succeeded. Other files are left alone, because the
+// user may be editing them. If someone has edited one of the draft's files in the meantime, their
+// version is backed up first, and the error says where.
 func (d *Draft) Commit(generated []string, finish func() error) error {
 	before, err := d.snapshot(generated)
 	if err != nil {
@@ -111,8 +111,8 @@ type snapshot struct {
 	files     map[string]savedFile // by path on disk
 	missing   []string             // the paths of the files that did not exist
 
-	// folders maps each directory that may receive a file to its FirstMissing, so that restore knows
-	// which parent directories the commit created.
+	// folders maps each directory that may receive a file to the topmost directory that must be
+	// created for it, or to "" if it exists. restore uses it to remove those directories again.
 	folders map[string]string
 }
 

@@ -1,11 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package draft collects changes to a directory in memory, writes them to disk, and rolls them back
-// after a failure.
+// Package draft lets a command change several files as one transaction. It collects the changes to
+// a directory in memory, writes them to disk together, and rolls them back after a failure.
 //
-// File names are slash-separated and relative to the directory. Callers always see LF line endings
-// and no byte order mark, but each file's own endings and mark are preserved on disk.
+// File names are slash-separated and relative to the directory. Callers always see text with LF
+// line endings and no byte order mark. When a file is written back, its original line endings and
+// byte order mark are restored.
 package draft
 
 import (
@@ -29,7 +30,7 @@ type Draft struct {
 	removed map[string]bool
 
 	// seen holds each file's content on disk when the draft first read or changed it, or nil if the
-	// file was missing.
+	// file was missing. Commit uses it to notice edits that someone else has made since.
 	seen map[string][]byte
 
 	// models maps a copied file to the source whose line endings it inherits. See SaveLike.

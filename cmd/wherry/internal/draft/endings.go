@@ -15,9 +15,12 @@ func plain(text []byte) []byte {
 	return bytes.ReplaceAll(bytes.TrimPrefix(text, []byte(byteOrderMark)), []byte("\r\n"), []byte("\n"))
 }
 
-// savedLike is the inverse of plain: it returns text with the byte order mark and line endings of
-// model. If model mixes LF and CRLF, lines that also occur in model keep their endings, and new
-// lines use the more common ending.
+// savedLike converts text, which has LF line endings, to the conventions of the file content in
+// model: it adds model's byte order mark, if any, and uses its line endings. This keeps an edit to
+// a file with CRLF endings from changing every line.
+//
+// If model mixes LF and CRLF, lines that also occur in model keep their endings, and new lines use
+// the more common ending.
 func savedLike(text, model []byte) []byte {
 	var saved bytes.Buffer
 	if bytes.HasPrefix(model, []byte(byteOrderMark)) {

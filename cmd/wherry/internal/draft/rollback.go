@@ -19,8 +19,11 @@ import (
 // archiveFolder holds backups of edits that a rollback would destroy. Projects ignore it in git.
 const archiveFolder = "bin"
 
-// rollBack restores the files after a commit has failed with cause. It returns cause, wrapped with
-// the outcome of the rollback.
+// rollBack restores the files to the snapshot before, after a commit has failed with the error
+// cause. It returns cause, wrapped in a message that says whether the files were restored.
+//
+// The user may have edited one of the files while the command ran. Restoring it would destroy that
+// edit, so rollBack first saves a copy in archiveFolder.
 func (d *Draft) rollBack(before *snapshot, cause error) error {
 	changed := d.changedByOthers(before.generated)
 	if len(changed) == 0 {
@@ -46,7 +49,8 @@ func (d *Draft) rollBack(before *snapshot, cause error) error {
 	return rollbackError("the files were restored", cause, errors.Join(err, before.restore()))
 }
 
-// rollbackError puts summary before cause, unless the rollback has failed too.
+// rollbackError returns the error for a failed commit. It prefixes cause with summary if the
+// rollback succeeded, and otherwise appends restoreErr.
 func rollbackError(summary string, cause, restoreErr error) error {
 	if restoreErr != nil {
 		return fmt.Errorf("%w\nand not all files could be restored: %w", cause, restoreErr)

@@ -11,15 +11,16 @@ import (
 	"strings"
 )
 
-// repeatingChecked handles a call to ref whose error is checked. It returns an edit that inserts a
-// call to otherFunc, with the same check, before the original. It recognizes two forms:
+// repeatingChecked is the part of File.Repeat that duplicates a call together with its error check.
+// ref is the function being called. The returned edit inserts a call to otherFunc, with the same
+// arguments and the same check, before the original call. Two forms are recognized:
 //
 //	Expect(pkg.F(x)).To(Succeed()) // Gomega
 //
 //	err := pkg.F(x)
 //	if err != nil { ... } // or another statement that checksError accepts
 //
-// For any other code, it returns false.
+// For any other code, repeatingChecked returns false.
 func (f *File) repeatingChecked(ref Reference, otherFunc string) (edit, bool) {
 	call := ref.call()
 	statement, block := ref.statementInBlock()
@@ -88,8 +89,8 @@ func statementAfter(statement ast.Stmt, block *ast.BlockStmt) ast.Stmt {
 	return block.List[next]
 }
 
-// isGomegaAssertion reports whether node is a call to Expect, and whether statement, which contains
-// node, is an expression statement.
+// isGomegaAssertion reports whether statement is an assertion such as Expect(x).To(Succeed()), with
+// node as its call to Expect. The caller must pass a node that is inside statement.
 func isGomegaAssertion(statement ast.Stmt, node ast.Node) bool {
 	_, isExpression := statement.(*ast.ExprStmt)
 	call, isCall := node.(*ast.CallExpr)

@@ -179,12 +179,13 @@ func (f *File) Declarations() []string {
 	return f.scope.Names()
 }
 
-// A Text is a string literal.
+// A Text is a string literal in a file. Commands search these for names that the compiler does not
+// check, such as an API version or the name of a sample file.
 type Text struct {
 	Value string
 	Line  int
-	// Beside holds the values of all string literals in the same statement or declaration,
-	// including this one.
+	// Beside holds the values of all string literals in the same statement or declaration, including
+	// this one. They provide context, such as the kind that a "v1" belongs to.
 	Beside []string
 
 	literal *ast.BasicLit

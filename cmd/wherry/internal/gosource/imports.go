@@ -66,9 +66,11 @@ func (f *File) ChooseImportName(pkg string, names ...string) string {
 	}
 }
 
-// addImport imports pkg under name, unless the file already imports it. The new import goes above
-// the most similar existing import or, if none is similar, preferably at the
-// +kubebuilder:scaffold:imports marker.
+// addImport imports pkg under name, unless the file already imports it.
+//
+// To keep related imports together, it inserts the new one above the import with the most similar
+// path. If no path is similar, it uses the +kubebuilder:scaffold:imports marker instead, provided
+// that the import block has one.
 func (f *File) addImport(name, pkg string) error {
 	if f.ImportName(pkg) != "" {
 		return nil
@@ -182,7 +184,8 @@ func (f *File) References(pkg string) (all []Reference) {
 	return all
 }
 
-// A Move describes a switch from one imported package to another.
+// A Move names an old and a new package for Redirect and Repeat, such as the packages of two API
+// versions.
 type Move struct {
 	From, To string // import paths
 	As       string // the name of To in the file
@@ -200,8 +203,12 @@ func (f *File) Redirect(m Move, shouldMove func(Reference) bool) error {
 	return f.applyMove(m, edits)
 }
 
-// Repeat duplicates each use of the named function in m.From, with the copy using m.To instead. It
-// handles a function that is passed in a list or called in a statement, and skips other uses.
+// Repeat makes the file use the named function of m.To wherever it uses that of m.From, while
+// keeping the original. For example, next to a call to v1alpha1.AddToScheme, it adds a call to
+// v1.AddToScheme.
+//
+// It handles a function that is called in a statement, passed as an argument or listed in a slice
+// literal. It skips other uses.
 func (f *File) Repeat(m Move, function string) error {
 	var edits []edit
 	for _, ref := range f.References(m.From) {
@@ -256,8 +263,9 @@ func (f *File) RemoveCalls(pkg, function string) error {
 	return f.dropImport(pkg)
 }
 
-// Beside returns the values of the string literals in the innermost call that contains the
-// reference, or in the whole statement if the reference is not inside a call.
+// Beside returns the string literals near the reference, such as "Backup" in
+// v1.GroupVersion.WithKind("Backup"). It searches the innermost call that contains the reference,
+// or the whole statement if the reference is not inside a call.
 func (r Reference) Beside() (values []string) {
 	container := statementOf(r.stack)
 	for _, node := range r.stack[slices.Index(r.stack, container):] {
@@ -327,8 +335,9 @@ func countCalls(root ast.Node) (n int) {
 	return n
 }
 
-// Qualify turns the unqualified identifiers at uses into references to pkg, which it imports under
-// name if that name is free. All uses must be in this file.
+// Qualify prefixes each of the identifiers in uses with a package name, so that Foo becomes
+// name.Foo, and imports pkg. It chooses another name if name is taken. All uses must be in this
+// file.
 func (f *File) Qualify(uses []Use, name, pkg string) error {
 	if len(uses) == 0 {
 		return nil

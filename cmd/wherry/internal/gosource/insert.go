@@ -28,8 +28,9 @@ type Snippet struct {
 	PackageNames map[string]string
 }
 
-// A role describes how to recognize the variable that a placeholder stands for, based on how the
-// program uses it.
+// A role describes how to find the variable that a placeholder stands for, even if the user has
+// renamed it. The variable is recognized by how the program uses it. For example, the manager is
+// the variable that is assigned the result of NewManager, or is passed to SetupWithManager.
 type role struct {
 	description string   // for error messages
 	passedTo    []string // name suffixes of functions that take the variable as first argument
@@ -118,7 +119,8 @@ func (s Snippet) insert(f *File, anchor ast.Node) error {
 		code = code[:t.offset] + name + code[t.offset+len(t.text):]
 	}
 
-	// Insert Go code as a unit, but decide separately for each marker.
+	// Skip what the file already contains. Go code is inserted either whole or not at all, but in a
+	// snippet that consists only of comments, each kubebuilder marker is checked separately.
 	if onlyComments := len(words(code)) == 0; onlyComments {
 		code = withoutPresentMarkers(f, code)
 		if code == "" {
@@ -215,11 +217,13 @@ func returnsOnlyError(function ast.Node) bool {
 	return results.NumFields() == 1 && lastName(results.List[0].Type) == "error"
 }
 
-// find returns the expression that plays the role at pos, which is inside function.
+// find returns the expression to substitute for placeholder in code that is inserted at pos.
+// function is the function that encloses pos.
 //
-// A variable with the placeholder's name always wins. Otherwise, find looks for candidates in the
-// function, falling back to the whole file. It reports false unless there is exactly one, because a
-// wrong guess could still compile.
+// If a variable with the placeholder's own name is in scope, find returns that name. Otherwise, it
+// searches the function for expressions that fit the role, and then the whole file if the function
+// has none. If several fit and none is named like the placeholder, find reports false rather than
+// guess, because a wrong guess could still compile.
 func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string) (expression string, ok bool) {
 	if function == nil {
 		return "", false
@@ -243,8 +247,8 @@ func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string
 	}
 }
 
-// candidatesIn returns the distinct expressions that play the role anywhere in tree, and whose
-// variable name resolves to the same object at pos.
+// candidatesIn returns the distinct expressions in tree that fit the role and can be used at pos.
+// An expression cannot be used if its variable is out of scope at pos, or is shadowed there.
 func (r role) candidatesIn(f *File, tree ast.Node, pos token.Pos) (candidates []string) {
 	for node := range ast.Preorder(tree) {
 		candidate := r.candidate(node)

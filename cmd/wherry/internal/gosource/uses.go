@@ -25,7 +25,9 @@ type Use struct {
 
 func (u Use) String() string { return fmt.Sprintf("%s:%d: %s", u.File, u.Line, u.Name) }
 
-// Uses returns every Use among files, which must belong to one directory. The order is unspecified.
+// Uses finds the places where one of the files uses a name that another of them declares. Commands
+// need this to tell whether a file can be moved, copied or removed on its own. The files must
+// belong to one directory, and the order of the result is unspecified.
 func Uses(files []*File) (uses []Use) {
 	// Reparse the files, because the type checker needs them in one FileSet. Parsing cannot fail.
 	positions := token.NewFileSet()

@@ -5,8 +5,9 @@ package project
 
 import "bytes"
 
-// HasCARole reports whether the permissions to write the webhooks' CA bundle belong in a separate
-// ClusterRole.
+// HasCARole reports whether the project uses a separate ClusterRole, webhook-ca-editor-role, for
+// the permissions that let the operator write its CA bundle into webhook configurations and CRDs.
+// The templates use this to decide which role a new permission goes into.
 //
 // Projects from earlier releases keep these permissions in the manager's role. Their overlays don't
 // know about the separate role, so adding it would leak a ClusterRole into an install that should

@@ -19,8 +19,9 @@ import (
 // ConfigFile is the name of the file that a Config represents.
 const ConfigFile = "PROJECT"
 
-// A Config represents kubebuilder's PROJECT file. Its list of resources has an entry for each
-// version of the project's own kinds, and for each other kind with a controller or webhooks.
+// A Config represents kubebuilder's PROJECT file, which lists the kinds that an operator works
+// with. Each item in its resources list is called an entry here. There is an entry for each version
+// of the project's own kinds, and for each other kind that has a controller or webhooks.
 type Config struct {
 	files *draft.Draft
 	data  configv3.Cfg
@@ -107,8 +108,8 @@ func (c *Config) Kinds() (kinds []string) {
 	return slices.Compact(kinds)
 }
 
-// Versions returns the entries of a kind that the project defines. As in the other methods, kind
-// may be a plain name or the result of GroupKind.
+// Versions returns the entries of a kind that the project defines, one for each version. As in the
+// other methods, kind may be a plain name such as User, or a qualified one from GroupKind.
 func (c *Config) Versions(kind string) []resource.Resource {
 	return slices.DeleteFunc(c.Own(), func(r resource.Resource) bool {
 		return r.Kind != kind && GroupKind(r.Kind, r.QualifiedGroup()) != kind

@@ -3,7 +3,8 @@
 
 package project
 
-// ForeignWebhook describes the admission webhooks of a kind that the project does not define.
+// ForeignWebhook holds the settings that the templates need to generate admission webhooks for a
+// kind that the project does not define, such as Pod.
 type ForeignWebhook struct {
 	// Exempt lists the namespaces for which the webhooks are not called. It is empty if no
 	// namespaceSelector applies to the kind.
@@ -16,8 +17,9 @@ type ForeignWebhook struct {
 	// spec and carry the whole object. Only Pods have any.
 	Subresources []string
 
-	// Unseen is a sentence for a comment in the generated code. It names a subresource through
-	// which the spec can change without validation, and is empty if none is known.
+	// Unseen warns about changes that the webhook never sees. It is a sentence for a comment in the
+	// generated code, and names a subresource, such as scale, through which the spec can change
+	// without validation. It is empty if none is known.
 	Unseen string
 
 	// Sample is a valid object for the generated test, as YAML. It sets metadata.name only if the

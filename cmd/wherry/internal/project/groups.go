@@ -84,11 +84,13 @@ func (c *Config) AddGroup(name string) (resource.GVK, error) {
 	return gvk, c.editText(func(file *yamlsource.File) error { return file.SetTrue("multigroup") })
 }
 
-// splitGroup splits the name of an API group into Group, which names its directories, and Domain.
-// Like kubebuilder, it prefers the project's domain.
+// splitGroup splits the name of an API group into the two parts that the PROJECT file stores:
+// Group, which also names the group's directories, and Domain. Like kubebuilder, it splits off the
+// project's domain if the name ends in it, and otherwise splits at the first dot.
 //
-// If the directory name is taken or reserved, Group grows by one DNS label at a time. For example,
-// auth.acme.io gets the directory auth.acme if the project already has auth.example.com.
+// If the resulting directory name is taken or reserved, Group grows by one DNS label at a time. For
+// example, auth.acme.io goes into the directory auth.acme if the project already has
+// auth.example.com.
 func (c *Config) splitGroup(name string) (resource.GVK, error) {
 	labels, minLabels := strings.Split(name, "."), 1
 	if group, inDomain := strings.CutSuffix(name, "."+c.data.Domain); inDomain {
@@ -111,8 +113,9 @@ func canNameFolder(name string) bool {
 	return !slices.Contains([]string{"internal", "testdata", "vendor"}, name) && !validVersion.MatchString(name)
 }
 
-// findLayouts fills p.Config.grouped. It inspects the Go files rather than the paths in PROJECT,
-// because a user who moves a group may forget to update those.
+// findLayouts determines which of the project's kinds use the multi-group layout, and records this
+// in p.Config.grouped. It inspects the Go files rather than the paths in PROJECT, because a user
+// who moves a group may forget to update those paths.
 func (p *Project) findLayouts() error {
 	p.Config.grouped = map[resource.GVK]bool{}
 	if !p.Config.data.MultiGroup && len(p.Config.Groups()) < 2 {

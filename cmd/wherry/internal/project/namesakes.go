@@ -45,8 +45,8 @@ func (p *Project) PlaceForeign(v Values, r resource.Resource) Values {
 	return p.inFolder(v, r.QualifiedGroup()+".other")
 }
 
-// mayUse reports whether r uses, or could use, the directory folder or the qualifier derived from
-// it.
+// mayUse reports whether r's code may already be in the subdirectory folder, or may use the name
+// prefix derived from it. If so, another kind with the same name must go elsewhere.
 func (p *Project) mayUse(r resource.Resource, folder string) bool {
 	if !r.HasAPI() {
 		// PlaceForeign may have chosen any prefix of a foreign kind's group.
@@ -63,8 +63,9 @@ func (p *Project) followsNamesake(r resource.Resource) bool {
 		return false
 	}
 
-	// Releases up to 0.8.0 gave such a kind the unqualified names if they were free. If the name of
-	// its roles file shows that this happened, the kind keeps those names.
+	// Releases up to 0.8.0 still used the unqualified names in this case, if they were free. A kind
+	// that was added back then must keep them. It can be recognized by its roles file, whose name has
+	// no prefix.
 	return !p.Files.Has("config/rbac/" + strings.ToLower(r.Kind) + "_roles.yaml")
 }
 

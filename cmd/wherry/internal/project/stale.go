@@ -57,8 +57,9 @@ func (p *Project) StaleEntries() []StaleEntry {
 			continue
 		}
 
-		// Usually the match is this entry itself. If it is a different one, the user has deleted this
-		// entry's type, and groupInCode has found a namesake in another group.
+		// The entry is fine if PROJECT lists its kind and version in the group that the code names.
+		// Usually the match is this entry itself. It can also be another entry, if the user has deleted
+		// this entry's type and groupInCode has found a kind of the same name in another group.
 		isListed := slices.ContainsFunc(p.Config.InGroup(group), func(other resource.Resource) bool {
 			return other.Kind == entry.Kind && other.Version == entry.Version
 		})

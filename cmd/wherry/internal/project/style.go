@@ -17,7 +17,8 @@ import (
 // ManagerFile is the manifest that contains the operator's Deployment.
 const ManagerFile = "config/manager/manager.yaml"
 
-// HasFlowStyle reports whether the text of a ManagerFile uses the style from before release 0.17.0.
+// HasFlowStyle reports whether manager, the content of a ManagerFile, uses the flow-style YAML, as
+// in {a: b}, that releases before 0.17.0 wrote.
 func HasFlowStyle(manager []byte) bool {
 	return bytes.Contains(manager, []byte("{matchLabels: *labels}"))
 }

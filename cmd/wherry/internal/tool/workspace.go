@@ -16,7 +16,8 @@ import (
 type Workspace struct {
 	// File is the path of the go.work file.
 	File string
-	// InUse is set if the go command accepts the file, and the file lists the directory's module.
+	// InUse is set if the directory's module is a member of the workspace: the file lists the module,
+	// and the go command accepts the file.
 	InUse bool
 }
 

@@ -131,10 +131,13 @@ func (f *File) find(pos position, keys ...string) position {
 	return pos
 }
 
-// replace sets the file's content to text, after verifying that text parses to the intended data.
+// replace sets the file's content to text, after verifying that the edit has the intended effect.
+// Every edit in this package goes through it.
 //
-// The caller describes the intended data through change, which performs the same edit on nodes.
-// change receives a node whose Content is a copy of the current documents.
+// The caller describes the edit twice: as the new text, and as a function, change, that makes the
+// same edit to parsed nodes. change receives a node whose Content is a copy of the current
+// documents. If parsing text does not yield the same data as the changed copy, replace returns
+// ErrNoPlace and leaves the file as it was.
 func (f *File) replace(text string, change func(stream *yaml.Node)) error {
 	want, _ := f.parse(f.text) // cannot fail, because this text was parsed before
 	stream := &yaml.Node{Content: want}

@@ -44,8 +44,8 @@ func (l List) Insert(index int, item string) error {
 		return err
 	}
 
-	// A list with no position can still inherit items through a merge key, and adding the field would
-	// hide them.
+	// Add the field if it is missing, unless the list inherits items through a YAML merge key (<<). A
+	// new field would override those items.
 	if l.position() == nil && len(l.items()) == 0 {
 		err = l.file.addField(l.key, "")
 	}

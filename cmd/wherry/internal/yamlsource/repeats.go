@@ -11,9 +11,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// hiddenMark is appended to a key that is overridden by a later duplicate, but only in the parsed
-// nodes. Without it, File.replace could not verify an edit, because the YAML library refuses to
-// decode a mapping with duplicate keys.
+// hiddenMark is a suffix that makes duplicate keys unique. The YAML library refuses to decode a
+// mapping with duplicate keys, but File.replace has to decode the file to verify an edit. So all
+// but the last occurrence of a key are given this suffix in the parsed nodes. The file's text is
+// not affected.
 const hiddenMark = "\x00"
 
 // A Repeat is a duplicate key in a mapping. Line is where it occurs, and Again is its next
@@ -23,9 +24,9 @@ type Repeat struct {
 	Line, Again int
 }
 
-// ParseWithRepeats is like Parse, but allows duplicate keys, of which the last wins. Edits apply to
-// the last occurrence. They preserve the text of earlier occurrences, and fail rather than remove
-// one.
+// ParseWithRepeats is like Parse, but tolerates duplicate keys, such as a git merge can leave
+// behind. The last occurrence of a key wins, and is the one that edits change. The text of earlier
+// occurrences is preserved, and an edit fails rather than remove one.
 func ParseWithRepeats(name string, text []byte) (*File, error) {
 	f, err := Parse(name, text)
 	if err != nil {
@@ -86,9 +87,10 @@ func eachRepeat(nodes []*yaml.Node, visit func(earlier, later *yaml.Node)) {
 // keyText returns a key as it is written in the file, without any hiddenMark.
 func keyText(key *yaml.Node) string { return strings.TrimRight(key.Value, hiddenMark) }
 
-// keepRepeats returns an error if item has a duplicate key, which makes it unsafe to remove. The
-// overridden value was never read, and may belong to another item that merged with this one when
-// its dash was lost.
+// keepRepeats returns an error if a list item has a duplicate key, which makes it unsafe to remove.
+// Duplicate keys can mean that two items have run together because the dash between them was lost.
+// The caller has seen only the later values, so removing the item could delete data that it doesn't
+// know about.
 func (f *File) keepRepeats(item *yaml.Node) error {
 	if all := repeats(item); len(all) > 0 {
 		return fmt.Errorf("%w, because it would drop the first occurrence of the duplicate key %s", f.noPlace(), all[0].Key)
