@@ -84,13 +84,15 @@ func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	}
 }
 
-// A buildStage holds what is known about the directories in one stage of a Dockerfile.
+// A buildStage tracks the working directory in one stage of a Dockerfile, in order to tell which Go
+// module an instruction operates on.
 type buildStage struct {
 	workDir     string
 	otherModule string // the directory in which go mod init has run, or ""
 }
 
-// directoryAfter returns the directory to which the WORKDIR or the cd commands in text lead.
+// directoryAfter returns the working directory after the WORKDIR instruction or cd commands in
+// text.
 func (s buildStage) directoryAfter(text string) string {
 	dir := cmp.Or(s.workDir, "/go") // the default of the golang image
 	for _, m := range changesDirectory.FindAllStringSubmatch(text, -1) {
@@ -116,8 +118,11 @@ func (s buildStage) runsInOtherModule(instruction string) bool {
 }
 
 // ownInstructions is like instructions, but skips those that operate on a module other than the
-// project's. Such a module covers the directory in which go mod init ran. It lasts through the rest
-// of the stage and any stages based on it, or until a go.mod is copied in.
+// project's. For example, a Dockerfile may run go mod init in a scratch directory to build a tool,
+// and the go commands there need no change.
+//
+// An instruction is skipped if it runs in or below the directory in which go mod init ran. This
+// applies to the rest of the stage and to any stages based on it, until a go.mod is copied in.
 func ownInstructions(name string, text []byte) iter.Seq2[string, string] {
 	return func(yield func(place, instruction string) bool) {
 		stage := &buildStage{}
@@ -204,7 +209,7 @@ func hidesVendor(patterns []byte) (hides bool) {
 		case matches && !isException:
 			hides = true
 		case matches && (rest == "" || rest == "**"):
-			// An exception counts only if it brings back the whole directory.
+			// A pattern that begins with "!" counts only if it includes the whole directory again.
 			hides = false
 		}
 	}

@@ -21,10 +21,11 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// An Inspection holds what can be learned by reading a project's files. It complements the
-// compiler, which stops at the first packages with errors.
+// An Inspection lists what the user should change in a project, based on reading its files. It
+// complements the compiler, which stops at the first packages with errors and does not look at
+// scripts or Dockerfiles.
 //
-// A place is a string of the form "file:line". Most edits and findings begin with one.
+// A place is a source position of the form "file:line". Most edits and findings begin with one.
 type Inspection struct {
 	Edits         []string // advice for code that will not compile with Wherry
 	Findings      []string // advice for things that compile, but need the user's attention
@@ -38,7 +39,7 @@ type Inspection struct {
 	types       []Type
 }
 
-// A toolchain is a place that selects a minor version of Go, such as 1.25.
+// A toolchain is a line in a script or Dockerfile that selects a minor version of Go, such as 1.25.
 type toolchain struct{ place, minor string }
 
 // Patterns for the lines of Makefiles, scripts, CI workflows and Dockerfiles.
@@ -175,11 +176,12 @@ func (in *Inspection) OldToolchains(mod *modfile.File) (found []string) {
 	return found
 }
 
-// readsReplacement reports whether a script line looks up the controller-runtime version in a way
-// that follows the replace directive, and so would find Wherry's version instead.
+// readsReplacement reports whether a script line that looks up the controller-runtime version would
+// find Wherry's version instead, because a migration adds a replace directive to go.mod.
 //
-// This is true of searching go.mod, and of kubebuilder's gomodver, which prefers the replacement.
-// go list -m is safe only if it prints .Version and not .Replace.
+// This affects lines that search the text of go.mod, and kubebuilder's gomodver Makefile function,
+// which prefers the replacement. It also affects go list -m, unless the command prints .Version and
+// not .Replace.
 func readsReplacement(line string) bool {
 	has := func(part string) bool { return strings.Contains(line, part) }
 	if !has("/controller-runtime") {

@@ -32,8 +32,9 @@ const lockAdapter = origin.Root + "/manager/leaderelection/resourcelock"
 
 const lockAdvice = "wrap a client-go lock with " + lockAdapter + ".New"
 
-// A sourceFile is a Go file under inspection. Its checks use only syntax, without type information,
-// and add their results to the embedded inspection.
+// A sourceFile is a Go file that is being checked for uses of controller-runtime that must change
+// for Wherry. The checks use only syntax, without type information, and add their results to the
+// embedded Inspection.
 type sourceFile struct {
 	*Inspection
 	fset *token.FileSet
@@ -125,8 +126,9 @@ func (f *sourceFile) place(node ast.Node) string {
 	return fmt.Sprintf("%s:%d", position.Filename, position.Line)
 }
 
-// addEdit records advice for code that will not compile. In an excluded file, it records a finding
-// instead, because the project appears to build without the edit.
+// addEdit records advice for code that will not compile with Wherry. Edits are shown only when the
+// build fails, and a file that is excluded by a build constraint cannot make it fail. For those
+// files, addEdit therefore records a finding, which is shown either way.
 func (f *sourceFile) addEdit(node ast.Node, advice string) {
 	if f.isExcluded {
 		f.addFinding(node, advice)

@@ -19,9 +19,12 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// derive reconstructs a record that was lost, or that the first version of make migrate never
-// wrote. It replays the migration on a copy of the original go.mod, and records what changes. If
-// the replay is incomplete, derive may add a warning to the project's to-do list.
+// derive reconstructs the record of what a migration changed in go.mod, which Undo needs. The
+// record file may have been lost, and the first version of make migrate never wrote one.
+//
+// derive replays the migration on the backup of the original go.mod, and records the differences.
+// If go mod tidy fails during the replay, the record is incomplete, and derive may add a warning to
+// the project's to-do list.
 func (j journal) derive(ctx context.Context) (*record, error) {
 	mod, err := readMod(j.path("go.mod" + backupSuffix))
 	if err != nil {
@@ -59,8 +62,9 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 	return r, ctx.Err()
 }
 
-// replayEdits applies the migration's direct edits, as opposed to those of go mod tidy, to
-// original, the go.mod from before the migration. It infers them from the project's current go.mod.
+// replayEdits repeats on original, the go.mod from before the migration, the edits that the
+// migration made itself rather than through go mod tidy. It infers these edits from the project's
+// current go.mod.
 func (j journal) replayEdits(original *modfile.File) error {
 	for _, r := range j.mod.Replace {
 		if !slices.Contains([]string{origin.ControllerRuntime, origin.Root, origin.Test}, r.Old.Path) {
@@ -97,8 +101,8 @@ func (j journal) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.Fil
 	return readMod(name)
 }
 
-// isNewDirectRequirement reports whether c adds a requirement, other than a pin, that is not marked
-// "// indirect".
+// isNewDirectRequirement reports whether c adds a require directive that is not marked "//
+// indirect". Requirements on Wherry's own modules do not count.
 func isNewDirectRequirement(key string, c change) bool {
 	isDirect := c.To.Beside == ""
 	return strings.HasPrefix(key, "require ") && c.addsLine() && isDirect && !isPin(key)

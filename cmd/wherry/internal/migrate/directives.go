@@ -27,7 +27,8 @@ type directive struct {
 	Beside string `json:"beside,omitempty"`
 }
 
-// pinKeys are the keys of the pins: the directives that select the version or checkout of Wherry.
+// pinKeys are the keys of the directives that select the version or checkout of Wherry. This
+// package calls those directives pins.
 var pinKeys = []string{
 	"replace " + origin.ControllerRuntime,
 	"replace " + origin.Root,

@@ -71,14 +71,16 @@ var (
 	outdatedType = regexp.MustCompile(`: \*?(?:(\w+|"[^"]+")\.)?(\w+)(?:\[.*\])? does not implement .*\((?:missing|wrong type for) method `)
 )
 
-// A compilerError is one error in the output of compile.
+// A compilerError is one error message from the Go compiler, with its position.
 type compilerError struct{ file, line, message string }
 
-// An item is the advice for a compiler error.
+// An item is an entry in the user's to-do list: the advice for a compiler error, and the
+// "file:line" to which it applies.
 type item struct {
 	place, advice string
 
-	// typeID identifies the type to edit, if the edit belongs somewhere other than place.
+	// typeID is set if the fix is to edit a type's methods, and identifies that type. One outdated
+	// type can cause errors in many places, and typeID lets explain list it only once.
 	typeID string
 }
 
@@ -101,7 +103,9 @@ func explain(diagnostics string, mod *modfile.File, code *inspect.Inspection) (f
 	return found
 }
 
-// explain returns the item for e. Its advice is empty if the error is unknown.
+// explain returns the to-do item for e, whose advice is empty if the error is not recognized. It
+// first checks whether the error is in a dependency, then tries lineRemedies, and finally looks for
+// a type that no longer implements an interface.
 func (e compilerError) explain(mod *modfile.File, code *inspect.Inspection) item {
 	if r := e.dependency(mod); r != nil {
 		return item{

@@ -15,15 +15,16 @@ import (
 const (
 	// backupSuffix is appended to go.mod and go.sum to name their copies from before the migration.
 	backupSuffix = ".orig"
-	// recordFile is the file that holds the record, as JSON.
+	// recordFile is the JSON file that lists the migration's changes to go.mod. See record.
 	recordFile = "go.mod.undo"
 )
 
-// A journal manages the files that Undo needs in a project: the record, and the backups of go.mod
-// and go.sum.
+// A journal manages the files that a migration leaves in a project so that it can be undone: the
+// backups of go.mod and go.sum, and the record of which lines it changed.
 type journal struct{ *project }
 
-// fingerprint returns a hash of go.mod and go.sum as they are on disk.
+// fingerprint returns a hash of go.mod and go.sum as they are on disk. Comparing it with the hash
+// in the record shows whether the user has edited them since the migration.
 func (j journal) fingerprint() string {
 	// Read errors are left to project.atomically, which reports them before anything is changed.
 	mod, _ := content(j.path("go.mod"))
@@ -36,9 +37,11 @@ func (j journal) migrated() bool {
 	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+backupSuffix)))
 }
 
-// hasOnlyCopies reports whether a project with no record still has the backups from a migration,
-// which is how the first version of make migrate left projects. Merge tools also leave a
-// go.mod.orig behind, but unlike a backup, theirs already uses Wherry.
+// hasOnlyCopies reports whether the project has backups from a migration. It is meant for a project
+// with no record file, which is how the first version of make migrate left projects.
+//
+// Merge tools also create files named go.mod.orig. A real backup can be told from those because it
+// does not use Wherry yet.
 func (j journal) hasOnlyCopies() bool {
 	backup, err := readMod(j.path("go.mod" + backupSuffix))
 	return err == nil && j.migrated() && !needsWherry(backup)

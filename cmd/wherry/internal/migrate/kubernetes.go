@@ -19,8 +19,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// staging names the k8s.io modules that are published with each Kubernetes release, as
-// v0.X.Y for Kubernetes v1.X.Y. They compile together only if all have the same minor version.
+// staging lists Kubernetes' staging modules: the k8s.io modules that are published with each
+// Kubernetes release, as v0.X.Y for Kubernetes v1.X.Y. They compile together only if all have the
+// same minor version, so a migration has to upgrade all of them at once.
 var staging = strings.Fields(`api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider cluster-bootstrap
 	code-generator component-base component-helpers controller-manager cri-api cri-client cri-streaming csi-translation-lib
 	dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager kube-proxy kube-scheduler kubectl
@@ -28,7 +29,8 @@ var staging = strings.Fields(`api apiextensions-apiserver apimachinery apiserver
 
 const kubernetesModule = "k8s.io/kubernetes"
 
-// kubernetesOf returns the version of the staging modules that the Wherry at o requires.
+// kubernetesOf returns the version of the staging modules that o, a version or checkout of Wherry,
+// requires. The other functions in this file take it as their stagingVersion argument.
 func kubernetesOf(ctx context.Context, o origin.Origin) (string, error) {
 	dir, err := o.Dir(ctx, "compat")
 	if err != nil {
@@ -54,8 +56,9 @@ func matchingVersion(path, stagingVersion string) string {
 	return ""
 }
 
-// tooOld reports whether m is from an older Kubernetes release than stagingVersion. It returns
-// false for non-Kubernetes modules, because no version sorts before "" in semver.
+// tooOld reports whether m is a Kubernetes module from an older release than stagingVersion. For
+// any other module it returns false, because matchingVersion is then "", which semver treats as
+// lower than every valid version.
 func tooOld(m module.Version, stagingVersion string) bool {
 	return semver.Compare(m.Version, matchingVersion(m.Path, stagingVersion)) < 0
 }
@@ -122,8 +125,9 @@ func kubernetesVersions(mod *modfile.File) map[string]string {
 	return versions
 }
 
-// replacementFindings returns a finding for each of the replacements that substitutes a fork or an
-// old version for a Kubernetes module. file names the go.mod or go.work that contains them.
+// replacementFindings returns a to-do item for each replace directive that substitutes a fork or an
+// old version for a Kubernetes module. file names the go.mod or go.work that contains the
+// directives.
 func replacementFindings(file string, replacements []*modfile.Replace, stagingVersion string) (found []string) {
 	for _, r := range replacements {
 		if want := matchingVersion(r.Old.Path, stagingVersion); want != "" && (r.New.Path != r.Old.Path || tooOld(r.New, stagingVersion)) {

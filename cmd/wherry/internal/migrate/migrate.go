@@ -89,7 +89,8 @@ func (p *project) migrate(ctx context.Context, target origin.Origin) error {
 	return withVendor(ctx, p, func() error { return p.useRecorded(ctx, target, tidyIfNeeded) })
 }
 
-// A tidyPolicy determines when use runs go mod tidy, which also drops unused requirements.
+// A tidyPolicy determines whether project.use runs go mod tidy. It can be worth skipping, because
+// tidy also drops the requirements that no code uses yet.
 type tidyPolicy int
 
 const (
@@ -111,8 +112,14 @@ func (p *project) useRecorded(ctx context.Context, target origin.Origin, policy 
 	return p.recorder.save()
 }
 
-// use updates go.mod, go.sum and go.work so that the project builds with the Wherry at target. It
-// adds to p.todo whatever the user has to fix by hand.
+// use updates go.mod, go.sum and go.work so that the project builds with target, a version or
+// checkout of Wherry. It is the core of the migrate, pin and upgrade commands, and takes these
+// steps:
+//
+//  1. Add the directives for Wherry, and upgrade the Kubernetes modules to match.
+//  2. Let the go command resolve the dependencies, and upgrade any Kubernetes modules that it adds.
+//  3. Limit Wherry's replace directives to the versions that are now required.
+//  4. Add to p.todo whatever the user has to fix by hand, and update the Go version in go.work.
 func (p *project) use(ctx context.Context, target origin.Origin, policy tidyPolicy) error {
 	p.say("Updating go.mod and go.sum. This may download modules.")
 	stagingVersion, err := kubernetesOf(ctx, target)
@@ -127,7 +134,7 @@ func (p *project) use(ctx context.Context, target origin.Origin, policy tidyPoli
 		}
 	}
 
-	// Decide this first, because require makes go.mod look as if it already used target.
+	// Decide this first, because p.require makes go.mod look as if it already used target.
 	skipTidy := policy == tidyIfNeeded && p.canSkipTidy(target)
 
 	if err := p.require(target); err != nil {
@@ -182,9 +189,9 @@ func (p *project) canSkipTidy(target origin.Origin) bool {
 	return usesWherry(p.mod) && (target.Checkout != "" || origin.UsedBy(p.mod, p.dir) == target)
 }
 
-// raiseAddedKubernetes upgrades the Kubernetes modules that the go command has added to go.mod at
-// whatever version a library required. An upgrade can pull in more modules, so it repeats until
-// none is outdated.
+// raiseAddedKubernetes upgrades any outdated Kubernetes modules that the go command has just added
+// to go.mod. The go command picks the version that some library requires, which may be older than
+// stagingVersion. An upgrade can pull in more modules, so this repeats until none is outdated.
 func (p *project) raiseAddedKubernetes(ctx context.Context, stagingVersion string) error {
 	for len(neededUpgrades(p.mod, stagingVersion)) > 0 {
 		if err := raiseKubernetes(p.mod, stagingVersion); err != nil {

@@ -32,8 +32,8 @@ type project struct {
 
 	// knownModText is go.mod as this command last read or wrote it, or nil if that is unknown.
 	knownModText []byte
-	// recorder is set by useRecorded. From then on, update saves the record for Undo before it runs
-	// the go command.
+	// recorder tracks the changes to go.mod for Undo. It is nil unless useRecorded has been called. If
+	// it is set, update saves the changes so far before each run of the go command.
 	recorder *recorder
 }
 
@@ -87,9 +87,9 @@ func (p *project) printOverwrittenEdits() {
 		p.path("go.mod"), diff.Diff("before", known, "after", p.knownModText))
 }
 
-// bareReplacePath matches a replace directive that the first version of make migrate wrote for a
-// checkout of Wherry inside the project. Its directory lacks the leading "./", so go.mod does not
-// parse.
+// bareReplacePath matches an invalid replace directive that readMod repairs. The first version of
+// make migrate wrote it when the checkout of Wherry was inside the project: the directory lacks the
+// leading "./", so go.mod does not parse.
 //
 // Group 1 ends with the arrow. Groups 2 and 3 are the opening quote and the rest of a quoted path,
 // group 4 is an unquoted path, and group 5 is an optional carriage return.
@@ -187,9 +187,11 @@ func (p *project) goInWorkspace(ctx context.Context, args ...string) error {
 	return err
 }
 
-// atomically calls change. If change fails, atomically restores go.mod, go.sum and the files for
-// Undo, both in p and in others, as well as go.work and go.work.sum. It cannot restore the vendor
-// directory, so change must replace that as its last step.
+// atomically calls change, and rolls the module files back if it fails. It restores go.mod, go.sum,
+// their backups and the undo record, both in p and in the other projects, as well as go.work and
+// go.work.sum.
+//
+// It cannot restore the vendor directory, so change must replace that directory as its last step.
 func (p *project) atomically(change func() error, others ...*project) error {
 	modules := append([]*project{p}, others...)
 	var names []string
@@ -219,8 +221,8 @@ func (p *project) atomically(change func() error, others ...*project) error {
 	}
 	for i, name := range names {
 		if err := setContent(name, originals[i]); err != nil {
-			// Stop at the first error. The backups follow go.mod and go.sum in names, so they
-			// survive if those cannot be restored.
+			// Stop at the first error. If go.mod or go.sum cannot be restored, the user still needs their
+			// backups, which come later in names and could otherwise be deleted.
 			return errors.Join(changeErr, fmt.Errorf("restore %s: %w\nFix the problem and repeat the command, "+
 				"or restore go.mod and go.sum from version control", name, err))
 		}

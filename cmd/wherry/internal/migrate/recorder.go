@@ -8,7 +8,8 @@ import (
 	"maps"
 )
 
-// A recorder keeps the record for Undo up to date while one command changes go.mod.
+// A recorder tracks what one command changes in go.mod, and saves those changes in the project's
+// record file so that Undo can revert them later.
 type recorder struct {
 	journal journal
 	record  *record

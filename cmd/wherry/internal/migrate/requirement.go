@@ -62,10 +62,12 @@ func (j journal) formerRuntime() string {
 	return required
 }
 
-// fitRuntime keeps controller-runtime compatible with client-go after an undo. client-go can remain
-// at the migrated version, for example because a library that was added since needs it. If the
-// restored controller-runtime is too old for that version, fitRuntime raises it again, unless the
-// project replaces it with a fork.
+// fitRuntime keeps controller-runtime compatible with client-go after an undo.
+//
+// An undo normally reverts both modules. However, client-go can remain at the migrated version, for
+// example because a library that was added since needs it. If the original controller-runtime is
+// too old to compile with that version, fitRuntime upgrades it again, unless the project replaces
+// controller-runtime with a fork.
 func (u undoing) fitRuntime(ctx context.Context) error {
 	originalMinor, migratedMinor := semver.MajorMinor(u.clientGo.From.Value), semver.MajorMinor(u.clientGo.To.Value)
 	clientGoVersion := origin.Required(u.mod, clientGo)

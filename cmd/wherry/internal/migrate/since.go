@@ -11,11 +11,13 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// This file contains the advice that depends only on the former controller-runtime version.
+// This file contains the advice that depends only on which controller-runtime version the project
+// used before the migration, and not on the project's code.
 
-// editsSince returns general advice for an operator written for the given controller-runtime
-// version. It returns nothing from v0.20 through the version that Wherry implements, because for
-// those versions, inspect and explain point to the exact lines to edit.
+// editsSince returns general advice on porting an operator that was written for the given
+// controller-runtime version. It returns nothing for the versions from v0.20 through the one that
+// Wherry implements, because for those, package inspect and the explain function can point to the
+// exact lines to edit.
 func editsSince(version string) []string {
 	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
 	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, but Wherry implements the %s API", minor, wherryMinor)

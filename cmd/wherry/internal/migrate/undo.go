@@ -18,8 +18,12 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// Undo reverts the changes that [Run] made to the module in dir. It keeps any edits that the user
+// Undo reverts the changes that [Run] made to the module in dir, and keeps any edits that the user
 // has made since.
+//
+// If go.mod and go.sum are unchanged since the migration, Undo restores their backups. Otherwise,
+// it reverts go.mod line by line, following the record that the migration wrote. If the code now
+// imports Wherry directly, Undo reverts only the directives for controller-runtime.
 func Undo(ctx context.Context, out io.Writer, dir string) error {
 	p, err := open(ctx, out, dir)
 	if err != nil {
@@ -85,8 +89,9 @@ type undoing struct {
 	clientGo change // how the migration changed the required version of client-go
 }
 
-// run reverts go.mod, go.sum and go.work, deletes the backups and the record, and brings the vendor
-// directory up to date.
+// run reverts go.mod, go.sum and go.work, and brings the vendor directory up to date. It restores
+// the backups if useBackups is set, and otherwise reverts the changes listed in r. Either way, it
+// deletes the backups and the record file.
 func (u undoing) run(ctx context.Context, r *record, useBackups bool) (err error) {
 	// Check the vendor directory for manual edits now, while it still matches go.mod.
 	vendor := findVendor(u.project)

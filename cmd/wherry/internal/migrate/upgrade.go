@@ -224,9 +224,9 @@ func (p *project) selectedOrigin(target origin.Origin) origin.Origin {
 
 // report prints which versions have changed, and where to start reading the changelog.
 func (u *upgrade) report(ctx context.Context) {
-	// Equal versions do not prove that nothing changed. An earlier go get may have upgraded
-	// Wherry's root module, but go get never updates the directive that replaces controller-runtime
-	// with the compat module.
+	// Even if the version is the same, go.mod may have changed. The user may have upgraded Wherry's
+	// root module with go get, which leaves the replace directive for controller-runtime at the old
+	// version. In that case, this command has just updated the directive.
 	const compatKey = "replace " + origin.ControllerRuntime
 	switch {
 	case u.from == u.to && u.before[compatKey] == directives(u.mod)[compatKey]:
@@ -254,7 +254,8 @@ func (u *upgrade) report(ctx context.Context) {
 	}
 }
 
-// reportMoved prints the versions that have changed along with Wherry's.
+// reportMoved prints the versions of Go and of direct dependencies that have changed along with
+// Wherry's.
 func (u *upgrade) reportMoved() {
 	if lines := u.versionChanges(); len(lines) > 0 {
 		u.say("These versions have changed too:")

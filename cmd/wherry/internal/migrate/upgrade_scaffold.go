@@ -12,8 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// A Scaffold is the result of merging the wherry command's templates into a project. It exists only
-// in memory until Write is called.
+// A Scaffold is a pending update to the files that wherry new wrote, such as the Makefile and the
+// manifests. It is the result of merging this command's templates into the project, and exists only
+// in memory until Write is called. Package rescaffold implements it.
 type Scaffold interface {
 	// Dir returns the directory of the project.
 	Dir() string
@@ -23,11 +24,12 @@ type Scaffold interface {
 	Generate(ctx context.Context) error
 }
 
-// UpgradeScaffold is like [Upgrade], but also writes scaffold once the modules are upgraded.
+// UpgradeScaffold implements wherry upgrade --scaffold. It is like [Upgrade], but also writes
+// scaffold once the modules are upgraded.
 //
-// The scaffold is made for command, the version of Wherry that the running command was built from.
-// If the project would end up with any other version, UpgradeScaffold returns an error and changes
-// nothing.
+// command is the version of Wherry that the running command was built from, and that its templates
+// are written for. If the project would end up with any other version, UpgradeScaffold returns an
+// error and changes nothing.
 func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, query string, scaffold Scaffold) error {
 	u, err := prepareUpgrade(ctx, out, command, scaffold.Dir(), query)
 	switch {

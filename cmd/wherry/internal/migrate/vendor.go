@@ -45,8 +45,9 @@ func findVendor(p *project) *vendorFolder {
 	return nil
 }
 
-// withVendor calls change, and then regenerates the vendor directory if it no longer matches
-// go.mod. A directory that may contain manual edits is left alone, and the user gets a to-do item
+// withVendor calls change, which edits go.mod, and then regenerates the vendor directory if the two
+// no longer match. Regenerating would destroy any manual edits to vendored code, so if the
+// directory may contain some, withVendor leaves it alone and adds an item to the to-do list
 // instead.
 func withVendor(ctx context.Context, p *project, change func() error) error {
 	v := findVendor(p)
@@ -90,8 +91,8 @@ func withFreshVendor(ctx context.Context, p *project, target origin.Origin, chan
 	return v.replace(ctx, !isGenerated)
 }
 
-// isGenerated reports whether the directory is known to have no manual edits. If that cannot be
-// determined, it prints the reason.
+// isGenerated reports whether the directory is exactly what the go command generates, and so has no
+// manual edits. If that cannot be determined, it prints the reason and returns false.
 func (v *vendorFolder) isGenerated(ctx context.Context) bool {
 	isEqual, err := v.equalsFresh(ctx)
 	if err != nil {

@@ -110,9 +110,10 @@ func (o Origin) module(subdir string) module.Version {
 	return m
 }
 
-// compatVersion returns the version that "make release" uses to tag the compat module. Its major
-// and minor numbers are controller-runtime's, and its patch number encodes Wherry's release with
-// two digits per part, so v0.1.0 becomes v0.25.100.
+// compatVersion returns the version of the compat module that belongs to a Wherry release, as
+// tagged by "make release". The compat module stands in for controller-runtime, and uses its major
+// and minor version numbers. The patch number encodes Wherry's release with two digits per part, so
+// v0.1.0 becomes v0.25.100.
 func compatVersion(release string) string {
 	prerelease, patch := semver.Prerelease(release), 0
 	for part := range strings.SplitSeq(strings.TrimSuffix(strings.TrimPrefix(release, "v"), prerelease), ".") {

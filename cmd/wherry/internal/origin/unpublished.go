@@ -13,16 +13,18 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// cloneComment is written above the replace directive for an unpublished checkout. Later releases
-// must recognize these exact lines to remove them.
+// cloneComment is the comment that is written into go.mod, above the replace directive for an
+// unpublished checkout. Do not reword it: later releases must recognize these exact lines to remove
+// them.
 var cloneComment = []string{
 	"// Wherry comes from this directory, whichever version is required, so go get does not change it.",
 	"// To move to another Wherry, run wherry upgrade.",
 }
 
-// isUnpublished reports whether o is a checkout with no recorded release at the address Root. In
-// that case, Root is a placeholder under which anyone could publish code, even if there is a
-// release on a private host.
+// isUnpublished reports whether o is a checkout of a Wherry that has not been released under the
+// module path Root, according to the checkout's release.json. A release on a private host does not
+// count. Until Wherry is published there, Root is only a placeholder under which anyone could
+// publish code, so projects must not download from it.
 func (o Origin) isUnpublished() bool {
 	if o.Checkout == "" {
 		return false

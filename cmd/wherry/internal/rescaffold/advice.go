@@ -14,9 +14,10 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// collisions lists additions to the scaffold that a user may also have made independently. git
-// reports no conflict if the two are in different places, so an entry's advice is shown whenever a
-// merge adds its text to its file.
+// collisions lists features that newer scaffolds add, and that a user may already have added by
+// hand, such as a PodDisruptionBudget. If the two are in different places, git reports no conflict,
+// and the project ends up with both. So whenever a merge adds an entry's text to its file, the user
+// is shown the advice.
 var collisions = []struct{ file, text, advice string }{
 	{
 		"config/manager/manager.yaml", "kind: PodDisruptionBudget",
@@ -44,8 +45,7 @@ var collisions = []struct{ file, text, advice string }{
 	},
 }
 
-// adviseOnCollisions adds the advice for each entry of collisions that the merged changes
-// introduce.
+// adviseOnCollisions adds the advice for each entry of collisions whose text this merge adds.
 func (m *Merge) adviseOnCollisions(merged *changeSet) {
 	for _, c := range collisions {
 		isNew := !bytes.Contains(merged.base[c.file], []byte(c.text)) && bytes.Contains(merged.fresh[c.file], []byte(c.text))
@@ -86,9 +86,10 @@ func (m *Merge) adviseOnIndexes() {
 		change.Listing("These files patch a list item by index. The merge may have moved the item, so check the manifests:", names))
 }
 
-// replacedNames returns the scaffolded names, such as the namespace, that occur in the base but
-// that the user has since replaced throughout the project. It must be called before the files are
-// merged.
+// replacedNames returns the names that the user has changed throughout the project, such as its
+// namespace or module path. These names occur in the old scaffold, but no longer in the project's
+// copies of its files. It must be called before the files are merged, because the merge can bring
+// the names back.
 func (m *Merge) replacedNames() []string {
 	config, err := project.ParseConfig(m.base[project.ConfigFile])
 	if err != nil { // freshLike has already reported this error
@@ -109,8 +110,9 @@ func (m *Merge) replacedNames() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return bytes.Contains(projectText, []byte(name)) })
 }
 
-// adviseOnNames lists the files in which the merge has reintroduced a replaced name. This can
-// happen because the new scaffold is rendered with the names from the base.
+// adviseOnNames lists the files in which the merge has brought back one of the names from
+// replacedNames. This can happen because the new scaffold is rendered with the project's original
+// names.
 func (m *Merge) adviseOnNames(replaced []string) {
 	var places []string
 	for _, file := range m.project.Files.Written() {

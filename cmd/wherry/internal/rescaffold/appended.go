@@ -8,9 +8,13 @@ import (
 	"context"
 )
 
-// mergeBeforeAppended merges a Makefile with the user's appended lines set aside, and then puts
-// them back. Otherwise, they would conflict with any line that the new scaffold adds to its last
-// recipe. ok is false if the merge still isn't clean.
+// mergeBeforeAppended retries the merge of a Makefile to which the user has appended their own
+// targets. If the new scaffold also adds lines at the end, git sees two insertions in the same
+// place and reports a conflict. To avoid this, mergeBeforeAppended merges the file without the
+// user's appended lines, and then puts them back.
+//
+// own is the user's file, base the old scaffold's, and fresh the new scaffold's. ok is false if the
+// merge still isn't clean.
 func mergeBeforeAppended(ctx context.Context, scratch string, own, base, fresh []byte) (merged []byte, ok bool) {
 	// Try the new scaffold's last line first, because the user may have copied it already.
 	end := endOfLastLine(own, fresh)

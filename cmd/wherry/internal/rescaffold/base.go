@@ -44,9 +44,12 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
-// readRecord returns the record of the scaffold that the project last received. needsRewrite is set
-// if the project has no record in the current format. If there is no record at all, it falls back
-// to the first commit as the base and warns the user.
+// readRecord returns the project's copy of the scaffold that it last received, which serves as the
+// merge base. Projects from early releases have no such record. For them, readRecord uses the files
+// of the commit that wherry new made, and warns the user.
+//
+// needsRewrite is set if the record is missing or in an old format, and so must be written even if
+// the scaffold has not changed.
 func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffold.Record, needsRewrite bool, err error) {
 	record, err = scaffold.ReadRecord(m.project.Files)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -75,9 +78,10 @@ func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffol
 	return record, true, err
 }
 
-// resumeLastMerge returns the base to merge from, which depends on the outcome of the last merge.
-// If the user discarded that merge entirely, its changes are merged again. Otherwise, any of its
-// changes that the project lacks are recorded as missed.
+// resumeLastMerge returns the old scaffold to merge from, which is normally record.Base. However,
+// if the user discarded the last merge entirely, it returns the scaffold before that, so that the
+// same changes are offered again. If the project lacks only some of the last merge's changes,
+// resumeLastMerge adds those to m.missed, to be shown to the user.
 func (m *Merge) resumeLastMerge(record scaffold.Record) scaffold.Base {
 	missed, discarded := m.reviewLastMerge(record)
 	if discarded {

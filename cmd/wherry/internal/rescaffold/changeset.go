@@ -11,15 +11,18 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// A changeSet holds the pending changes of a three-way merge, as working copies of the old and the
-// new scaffold. To remove a change from the set, make the two copies agree.
+// A changeSet holds the scaffold changes that are still to be merged into a project. The changes
+// are the differences between base and fresh, which are editable copies of the old and the new
+// scaffold. To leave a change out of the merge, make the two copies agree on it.
 type changeSet struct {
 	base, fresh scaffold.Base
 }
 
-// takeOut removes a file from the set, so that the caller can add it outside the merge. It also
-// removes the file from its kustomization's resources, where it would conflict with the entries
-// that wherry add has appended. isResource reports whether the file was listed there.
+// takeOut removes a new file from the set, so that the caller can add it to the project directly.
+// It also removes the file from the resources of the new scaffold's kustomization, because merging
+// that line would conflict with the entries that wherry add has appended. isResource reports
+// whether the file was listed there, in which case the caller must list it in the project's
+// kustomization.
 func (c *changeSet) takeOut(name string) (isResource bool, err error) {
 	delete(c.fresh, name)
 

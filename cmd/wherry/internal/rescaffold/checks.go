@@ -21,9 +21,9 @@ import (
 // flagDefinition matches a flag definition in the scaffold's cmd/main.go, and captures the name.
 var flagDefinition = regexp.MustCompile(`flags\.(?:\w*Var|\w*Func|Bool|Duration|Int|String)\((?:&[\w.]+, )?"([\w-]+)",`)
 
-// doubleFlags returns the scaffold's flags that the user has also defined. If the two definitions
-// are in different places, git reports no conflict and the operator compiles, but it panics at
-// startup.
+// doubleFlags returns the command-line flags that both the scaffold and the user's code define. If
+// the two definitions are in different places, git reports no conflict and the operator compiles,
+// but it panics at startup.
 func (m *Merge) doubleFlags() (names []string) {
 	// Ignore read errors, which the compiler will report.
 	files, _ := m.project.Files.List(project.Program)
@@ -56,8 +56,9 @@ func (m *Merge) doubleFlags() (names []string) {
 }
 
 // tryOverlays renders each kustomization before the merge is written, so that Generate can tell new
-// failures from old ones. The default kustomization must render after the merge, as must any that
-// renders now. The others are excused, because they may be components or require flags.
+// failures from old ones. After the merge, config/default must render, and so must any other
+// kustomization that renders now. The rest may keep failing, because they may be kustomize
+// components or require flags.
 func (m *Merge) tryOverlays(ctx context.Context) {
 	_, _ = fmt.Fprintln(m.out, "Checking the manifests. This can take a few minutes the first time.")
 

@@ -25,12 +25,14 @@ var (
 	dataForOperator = regexp.MustCompile(`(?m)^(export|(override +)?ARGS|run:|\t.*bin/run)[^#\n]*\bDATA\b`)
 )
 
-// withholdDataVariable withholds the definition of DATA from a project that predates 0.9.0, which
-// may already use that name in its Makefile, an included file or the environment.
+// withholdDataVariable keeps the Makefile's DATA variable out of the merge for a project that
+// predates release 0.9.0. In newer scaffolds, DATA is the directory in which make run keeps the
+// cluster's data. An older project may already use that name for something else, in its Makefile,
+// an included file or the environment.
 //
-// In such a project, only an explicit make run DATA=DIR moves the cluster's data. If the project
-// already passes DATA to the operator, even that command means something else, so the data never
-// moves.
+// The merged Makefile therefore honors DATA only on the command line, as in make run DATA=DIR. If
+// the project already passes its own DATA to the operator, even that command means something else,
+// so the variable does not affect the data directory at all.
 func (m *Merge) withholdDataVariable(base, fresh scaffold.Base) {
 	const name = "Makefile"
 	own, err := m.project.Files.Read(name)

@@ -1,7 +1,10 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rescaffold merges the scaffold of this command into an existing project.
+// Package rescaffold implements the merge in wherry upgrade --scaffold. The scaffold is the set of
+// files that wherry new writes, such as the Makefile and the manifests. When a release improves
+// these files, this package brings the improvements into an existing project, and keeps the user's
+// edits.
 //
 // It uses git merge-file to merge three versions of each file:
 //

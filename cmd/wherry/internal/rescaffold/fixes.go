@@ -13,9 +13,11 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// This file handles scaffold changes that also affect the files and lines written by wherry add,
-// which a three-way merge would miss. Each fix removes its change from the pending set and applies
-// it directly to the project. Hashes such as 64172a7 identify early releases.
+// A three-way merge covers only what wherry new wrote. Some scaffold changes must also be applied
+// to the files and lines that wherry add wrote later, and this file handles those. Each fix removes
+// its change from the pending merge and edits the project directly.
+//
+// Early releases had no version number, so they are identified by a commit hash such as 64172a7.
 
 const (
 	mainFile   = project.Program + "/main.go"
@@ -64,8 +66,9 @@ var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
 // movedMarker is the replacement for caMarker that assigns the permission to caRole.
 const movedMarker = "$1,verbs=get;patch;watch,roleName=" + caRole
 
-// moveMarkers assigns the CA markers for the named objects to caRole. Markers for other objects are
-// the user's own, and are left alone because they are needed even with cert-manager.
+// moveMarkers rewrites the RBAC markers in text that allow writing a CA bundle into the named
+// objects, so that they grant this permission to caRole. Markers for other objects are the user's
+// own, and are left alone because they are needed even with cert-manager.
 func moveMarkers(text []byte, names []string) []byte {
 	return caMarker.ReplaceAllFunc(text, func(marker []byte) []byte {
 		if name := caMarker.FindSubmatch(marker)[2]; !slices.Contains(names, string(name)) {
@@ -75,7 +78,8 @@ func moveMarkers(text []byte, names []string) []byte {
 	})
 }
 
-// namesWithCA returns the names of the project's webhook configurations and CRDs.
+// namesWithCA returns the names of the objects into which the operator may write its CA bundle: the
+// project's webhook configurations and CRDs.
 func (m *Merge) namesWithCA() (names []string) {
 	prefix := m.project.Config.Name() + "-"
 	name, _ := m.project.Kustomization(project.DefaultConfig)
@@ -90,8 +94,9 @@ func (m *Merge) namesWithCA() (names []string) {
 	return append(names, prefix+"defaulting", prefix+"validation")
 }
 
-// fixCARole moves the permissions to write CA bundles into caRole, which config/cert-manager
-// empties. A plain merge would miss the markers that wherry add webhook and wherry add version have
+// fixCARole moves the permissions to write CA bundles out of the manager's role and into a separate
+// role, caRole. This lets the config/cert-manager overlay revoke them by emptying that role. A
+// plain merge would miss the RBAC markers that wherry add webhook and wherry add version have
 // inserted.
 func (m *Merge) fixCARole(pending *changeSet) error {
 	if bytes.Contains(m.base["config/cert-manager/kustomization.yaml"], []byte(caRole)) {

@@ -28,8 +28,9 @@ var errNoBase = errors.New("there is no base for a merge: the project has neithe
 	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
 	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
 
-// amendedAdvice is shown whenever the first commit is the base, because firstCommit cannot detect
-// every amended commit (for example, after git commit --amend --reset-author).
+// amendedAdvice is shown whenever the project's first commit serves as the merge base. If the user
+// has amended that commit, the merge can undo their edits, and firstCommit cannot always detect
+// this (for example, after git commit --amend --reset-author).
 const amendedAdvice = "The base of this merge was the commit that wherry new made. " +
 	"If you have amended that commit with your own edits, the merge may have undone them, so check git diff."
 
@@ -94,8 +95,9 @@ func (r repository) untracked(ctx context.Context, names []string) (visible, ign
 	return visible, ignored, err
 }
 
-// firstCommit returns the files of the commit that wherry new made for the named project. It
-// returns errNoBase if there is no such commit.
+// firstCommit returns the scaffold as it was in the commit that wherry new made for the named
+// project. This is the merge base for projects that keep no copy of their scaffold. It returns
+// errNoBase if the history has no such commit, or if the commit appears to have been amended.
 func (r repository) firstCommit(ctx context.Context, name string) (scaffold.Base, error) {
 	roots, err := r.list(ctx, "log", "-z", "--max-parents=0", "--no-show-signature", "--format=%H %at %ct %B", "HEAD", "--")
 	if err != nil {
@@ -148,13 +150,15 @@ func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, 
 		return base, nil
 	}
 
-	// Prefer the commit's record, which is free of user edits even if the commit was amended.
+	// If the commit includes a scaffold.BaseFile, prefer the scaffold recorded there, which is free of
+	// user edits even if the commit was amended.
 	record, err := scaffold.ParseRecord(base[scaffold.BaseFile])
 	return record.Base, err
 }
 
-// mergeText returns the three-way merge of a file, and whether it is free of conflicts. It
-// overwrites files in the directory scratch.
+// mergeText applies the changes between base and fresh to own, the user's file, with git
+// merge-file. It returns the result, and whether it is free of conflicts. It overwrites files in
+// the directory scratch.
 func mergeText(ctx context.Context, scratch string, own, base, fresh []byte) (merged []byte, clean bool, err error) {
 	// git uses the file names to label the conflict markers.
 	names := []string{"yours", "old scaffold", "new scaffold"}

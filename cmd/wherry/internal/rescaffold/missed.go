@@ -16,8 +16,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// A missedChange is a change to a scaffold file that the project lacks and the merge does not
-// apply. It is shown to the user as a diff.
+// A missedChange is a change to a scaffold file that did not reach the project, for example because
+// the user deleted the file or kept their own side of a conflict. It is shown as a diff, so that
+// the user can apply it by hand.
 type missedChange struct {
 	before, after []byte // before is nil for a new file
 }
@@ -35,8 +36,9 @@ func (m *Merge) miss(name string, before, after []byte) {
 // missing changes by file name, and reports whether the whole merge was discarded. If only parts
 // are missing, the user has probably declined them.
 //
-// The presence of a record does not prove that its merge was kept. For example, an older project's
-// first record is an untracked file, which survives git reset --hard.
+// The check is needed because record, which the previous merge wrote, can outlive the rest of that
+// merge. For example, when an older project is merged for the first time, the record is a new,
+// untracked file, so it survives git reset --hard.
 func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]missedChange, discarded bool) {
 	if len(record.Previous) == 0 {
 		return nil, false
@@ -86,7 +88,8 @@ const (
 	mostlyAbsent
 )
 
-// presenceOf estimates whether own, the user's file, contains the change from before to after.
+// presenceOf estimates whether own, the user's file, contains the change from before to after. Each
+// added line counts in favor if own has it, and against if not. The majority decides.
 func presenceOf(before, after, own []byte) presence {
 	linesFor, linesAgainst := 0, 0
 	inBefore, inAfter, inOwn := linesOf(before), linesOf(after), linesOf(own)
@@ -119,8 +122,8 @@ func presenceOf(before, after, own []byte) presence {
 	}
 }
 
-// isUnrelated reports whether own, the user's file, lacks most of the lines in text, the scaffold's
-// file of the same name.
+// isUnrelated reports whether own, the user's file, merely shares its name with the scaffold's
+// file, whose content is text. It assumes so if most lines of text are missing from own.
 func isUnrelated(own, text []byte) bool { return presenceOf(nil, text, own) == mostlyAbsent }
 
 // withoutMissingLines returns after, minus the added lines that are missing from own.

@@ -30,8 +30,8 @@ func (m *Merge) withholdChanges(base, fresh scaffold.Base) *changeSet {
 	return &changeSet{base: base, fresh: fresh}
 }
 
-// ownLines match the lines of cmd/main.go that the user's reconcilers depend on, in the scaffolds
-// of all releases.
+// ownLines match the lines of cmd/main.go that an upgrade must leave to the user, because their
+// reconcilers depend on them. The patterns cover the scaffolds of all releases.
 var ownLines = []*regexp.Regexp{
 	// The fields of the reconciler, which include a Recorder in release 71265eb:
 	//
@@ -51,8 +51,9 @@ var ownLines = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^(\t//.*\n)*\toptions\.Client\.Cache = .*$`),
 }
 
-// withholdOwnLines withholds all changes to ownLines, so that the project keeps its own version.
-// Unlike the other functions, it edits base, by copying the lines from fresh into it.
+// withholdOwnLines keeps the merge from touching the lines that ownLines match. The other functions
+// in this file remove a change from fresh. This one copies the new lines into base instead, so that
+// the merge sees no difference and the project keeps its own version.
 func withholdOwnLines(base, fresh scaffold.Base) {
 	for _, pattern := range ownLines {
 		if text := pattern.Find(fresh[mainFile]); text != nil {
