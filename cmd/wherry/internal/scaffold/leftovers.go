@@ -15,8 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// checkDeclared returns an error if PROJECT lists a kind whose Go type is no longer declared in any
-// version. The error lists the leftovers that the user still has to remove.
+// checkDeclared detects a kind that the user has only partly deleted or renamed: PROJECT still
+// lists it, but none of its versions declares the Go type. It returns an error that lists what the
+// user still has to remove.
 func checkDeclared(p *project.Project, kind resource.Resource) error {
 	declaresKind := func(file *gosource.File) bool { return slices.Contains(file.Declarations(), kind.Kind) }
 	leftovers := []string{"its entry in " + project.ConfigFile}

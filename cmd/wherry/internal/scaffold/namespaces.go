@@ -76,8 +76,9 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 	return result, err
 }
 
-// writeOverlay writes config/namespaces. It archives the files that it replaces, because the user
-// may have edited them.
+// writeOverlay writes config/namespaces. The user may have edited an existing overlay, so
+// writeOverlay saves a copy of each file that it changes. The advice then says where the copy is,
+// and lists the namespaces that are no longer watched.
 func writeOverlay(p *project.Project, v project.Values) (advice []string, err error) {
 	const archive = "bin/replaced-namespaces.txt"
 	entries, err := project.Execute(v, "namespaces") // on error, there are no entries
@@ -157,8 +158,9 @@ func checkNamespaces(names []string) error {
 	return nil
 }
 
-// checkNamespaced returns an error if one of the project's controllers is known to watch a
-// cluster-scoped kind. Kinds from other modules always pass, because their scope is unknown.
+// checkNamespaced returns an error if one of the project's controllers watches a cluster-scoped
+// kind, which a Role cannot permit. Kinds from other modules always pass, because PROJECT does not
+// record their scope.
 func checkNamespaced(config *project.Config) error {
 	for _, r := range config.Entries() {
 		k, isBuiltin := builtin(r.Kind)

@@ -32,8 +32,10 @@ import (
 // file, so nothing is written into the project.
 const probeFolder = "./internal/wherryprobe"
 
-// A probe builds and runs a small program, templates/probe.go.txt, that imports a package and
-// prints the kinds that it registers. The build uses temporary copies of go.mod and go.sum.
+// A probe finds out which kinds a third-party Go package defines, and in which API group and
+// version. To do so, it builds and runs a small program, templates/probe.go.txt, that imports the
+// package and prints the kinds that it registers. The build uses temporary copies of go.mod and
+// go.sum, so the project on disk stays unchanged.
 type probe struct {
 	files   *draft.Draft
 	tempDir string

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// PlainRelease is the only release that wrote BaseFile as plain text.
+	// PlainRelease is the only release that wrote BaseFile as plain text. Later releases compress it.
 	PlainRelease = "0.6.0"
 
 	packedEntry   = "scaffold.txtar.gz.base64"
@@ -34,16 +34,18 @@ const (
 		"To read it: sed '1,/^-- /d' " + BaseFile + " | base64 --decode | gunzip\n"
 )
 
-// plainBase is the template of the Base that PlainRelease recorded.
+// plainBase is the scaffold of PlainRelease as a template. See restorePlain.
 //
 //go:embed base-0.6.0.txtar
 var plainBase string
 
-// A Record is the content of a project's BaseFile.
+// A Record is the unedited copy of the scaffold that a project keeps in its BaseFile. wherry
+// upgrade --scaffold reads it to find out what has changed in the templates since.
 //
-// That file is a txtar archive with a single entry, which is another txtar archive, compressed with
-// gzip and encoded in base64. The inner archive has Release as its comment, the files of Base under
-// base/, and the files of Previous under previous/.
+// The file is a txtar archive with a single entry, which is another txtar archive, compressed with
+// gzip and encoded in base64. The encoding protects it from a project-wide search and replace. The
+// inner archive has Release as its comment, the files of Base under base/, and the files of
+// Previous under previous/.
 type Record struct {
 	// Release is the Wherry release that wrote the record. Write defaults it to this command's
 	// release.

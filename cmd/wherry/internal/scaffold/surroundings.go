@@ -67,8 +67,8 @@ func neededFiles(files *draft.Draft) []string {
 		"config/rbac/role.yaml", "config/webhook/manifests.yaml")
 }
 
-// ignoredFiles returns the needed files in dir that git ignores, for example because the user's
-// global rules list "make".
+// ignoredFiles returns the needed files in dir that git ignores. For example, the pattern "make" in
+// the user's global ignore file would hide the scripts in hack/make.
 func ignoredFiles(ctx context.Context, dir string, needed []string) []string {
 	// Ignore the error: git refuses to run in a repository owned by another user.
 	args := append([]string{"ls-files", "--others", "--ignored", "--exclude-standard", "--"}, needed...)

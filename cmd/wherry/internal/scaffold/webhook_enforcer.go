@@ -19,11 +19,13 @@ import (
 // it to exempt those namespaces.
 const platformLabel = "kubernetes.azure.com/managedby"
 
-// claimSelectors turns off the AKS admissions enforcer, whose edits to each webhook's
-// namespaceSelector make helm upgrade fail with a conflict.
+// claimSelectors keeps Azure Kubernetes Service (AKS) from editing the project's webhooks. AKS runs
+// an admissions enforcer, which changes each webhook's namespaceSelector to exempt AKS's own
+// namespaces. These edits make helm upgrade fail with a conflict, so claimSelectors turns the
+// enforcer off.
 //
-// The setting applies to every webhook of the project. If any webhook relies on the enforcer to
-// exempt the AKS namespaces, claimSelectors changes nothing and returns advice instead.
+// The setting applies to every webhook of the project. If any of them relies on the enforcer for
+// that exemption, claimSelectors changes nothing, and returns advice that lists their markers.
 func claimSelectors(p *project.Project, v project.Values) (advice string, err error) {
 	if len(v.Webhook.Exempt) == 0 {
 		return "", nil // the new webhook sets no namespaceSelector
@@ -50,8 +52,10 @@ func claimSelectors(p *project.Project, v project.Values) (advice string, err er
 	return "", project.Render(p, v, "webhook_enforcer")
 }
 
-// reachesPlatform reports whether, without the enforcer, the webhook that marker declares could be
-// called for an AKS namespace or for an object that AKS keeps in one.
+// reachesPlatform reports whether the webhook that marker declares relies on the enforcer. It does
+// if it could otherwise be called for one of AKS's namespaces, or for an object that AKS keeps in
+// one. A webhook is safe if it exempts those namespaces itself, or handles only the project's own
+// kinds and cluster-scoped built-in kinds other than Namespace.
 func reachesPlatform(marker gosource.Marker, ownResources []resource.Resource) bool {
 	if strings.Contains(strings.Join(marker.Values("patch"), ""), platformLabel) {
 		return false

@@ -14,10 +14,12 @@ import (
 // keepExempt makes sure that the operator's namespace stays exempt from its webhooks when an
 // overlay or the user changes that namespace.
 //
-// The webhook markers contain the namespace's current name, so keepExempt tells kustomize to treat
-// that name as a reference to the Namespace object and rename both together. The markers avoid the
-// usual placeholder, "system", because it would silently go unreplaced if an overlay deleted the
-// Namespace or included a second operator.
+// The webhook markers contain the namespace's current name. keepExempt tells kustomize that this
+// name refers to the Namespace object, so that kustomize renames both together.
+//
+// The markers could have used kubebuilder's usual placeholder, "system". However, kustomize would
+// silently leave the placeholder in place if an overlay deleted the Namespace or included a second
+// operator.
 func keepExempt(p *project.Project, v project.Values) error {
 	if len(v.Webhook.Exempt) == 0 {
 		return nil

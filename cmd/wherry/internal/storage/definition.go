@@ -82,7 +82,8 @@ func (d *definition) isOld(version string) bool {
 	return !slices.Contains(current, version)
 }
 
-// namesOld reports whether an apiVersion is an old version of the CRD's group.
+// namesOld reports whether apiVersion, such as "example.com/v1alpha1", belongs to the CRD's group
+// and names a version that is old according to isOld.
 func (d *definition) namesOld(apiVersion string) bool {
 	gv, err := schema.ParseGroupVersion(apiVersion)
 	return err == nil && gv.Group == d.Spec.Group && d.isOld(gv.Version)
@@ -107,9 +108,12 @@ func (m *migration) readDefinition(ctx context.Context) (*definition, error) {
 	return &d, runtime.DefaultUnstructuredConverter.FromUnstructured(obj.Object, &d)
 }
 
-// setStoredVersions reduces status.storedVersions to the storage version. It fails if the CRD's
-// spec has changed since the migration began, because even if the storage version is the same now,
-// objects may have been stored in a different one in the meantime.
+// setStoredVersions removes all versions but the storage version from status.storedVersions, which
+// allows them to be deleted from the CRD.
+//
+// It fails if the CRD's spec has changed since the migration began. The storage version may have
+// been switched and switched back, and objects written in between would be stored in another
+// version.
 func (m *migration) setStoredVersions(ctx context.Context) error {
 	return m.editStatus(ctx, func(crd *definition) error {
 		if crd.UID != m.crd.UID || crd.Generation != m.crd.Generation {

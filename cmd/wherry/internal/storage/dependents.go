@@ -14,9 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// rewriteDependents updates all owner references from old versions of the CRD to the storage
-// version. The garbage collector looks up an owner at the referenced version, so once that version
-// is removed, it would never delete the dependent.
+// rewriteDependents finds the objects of any kind that are owned by an object of the CRD, and
+// updates owner references that name an old version to the storage version. The garbage collector
+// looks up an owner at the referenced version, so once that version is removed, it would never
+// delete the dependent.
 //
 // Failing to list a resource causes only a warning, because most clusters have some resource that
 // is unavailable or forbidden.
@@ -52,15 +53,18 @@ func rewriteDependents(ctx context.Context, m *migration) error {
 	return p.outcome(nil)
 }
 
-// A dependentsPass is a pass over the objects of all resources.
+// A dependentsPass patches the owner references of objects across all resources, and counts them
+// for the report.
 type dependentsPass struct {
 	pass
 	moved    int // the objects whose owner references were updated
 	repaired int // the objects that only had this command as a field manager, from an earlier run
 }
 
-// rewrite updates the owner references of obj, and then returns ownership of them to their former
-// field managers. Like patch, it returns an error only if the whole pass must stop.
+// rewrite updates the owner references of obj, which takes two patches. The first changes the
+// references, and as a side effect makes this command their field manager. The second hands them
+// back to their former managers (managers.go explains why). Like pass.patch, rewrite returns an
+// error only if the whole pass must stop.
 func (p *dependentsPass) rewrite(ctx context.Context, resource schema.GroupVersionResource, obj *metav1.PartialObjectMetadata) error {
 	if !slices.ContainsFunc(obj.OwnerReferences, p.crd.isKindOf) {
 		return nil
@@ -85,8 +89,9 @@ func (p *dependentsPass) rewrite(ctx context.Context, resource schema.GroupVersi
 		return err
 	}
 
-	// An interrupted run, or a release before 0.20.0, may have sent only the first patch. In that case
-	// the former manager is unknown, but it regains the reference the next time it applies it.
+	// The references were not updated, but an interrupted run, or a release before 0.20.0, may have
+	// sent only the first patch. If so, remove this command as their field manager. The former manager
+	// is unknown by now, but it regains a reference the next time it applies it.
 	repaired, err := p.patch(ctx, resource, obj, giveBack)
 	if repaired != nil {
 		p.repaired++

@@ -15,9 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// discover returns every resource that can be listed and patched, at the version to use for
-// patching. It also returns an error message for each group version or resource that it had to
-// skip.
+// discover returns the resources to search for owner references: those that can be listed and
+// patched, each at the version to use for patching. It also returns an error message for each group
+// version or resource that it had to skip.
 //
 // It avoids client-go's discovery client, which would link the types of all API groups into the
 // binary.
@@ -46,16 +46,17 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 	return resources, failures, nil
 }
 
-// A servedGroup holds the resources in one API group whose objects can be dependents.
+// A servedGroup is the result of discovery for one API group. It holds only the resources that are
+// worth searching for owner references; see shouldSearch.
 type servedGroup struct {
 	resources    []schema.GroupVersionResource // each in its preferred version
 	versionCount map[string]int                // by the name of the resource
 	failures     []string                      // one for each version whose resources are unknown
 }
 
-// needsCRD reports whether resource may be a custom resource with several versions, in which case
-// only its CRD can tell which version to patch. Other CRDs are not read, because the user may lack
-// permission.
+// needsCRD reports whether the CRD of resource must be read to choose the version to patch. This is
+// necessary only if resource may be a custom resource with several versions. Other CRDs are not
+// read, because the user may lack permission.
 func (g servedGroup) needsCRD(resource schema.GroupVersionResource) bool {
 	mayBeCustom := strings.Contains(resource.Group, ".")
 	mayHaveOtherVersion := g.versionCount[resource.Resource] > 1 || len(g.failures) > 0

@@ -22,8 +22,10 @@ func isOwnEntry(e metav1.ManagedFieldsEntry) bool {
 	return e.Manager == fieldManager && e.Subresource == ""
 }
 
-// giveBackFields returns the changes that remove this command from the field managers of obj, and
-// reports whether there are any. Each of its fields returns to the managers that own it in former.
+// giveBackFields returns a patch that removes this command from the field managers of obj, and
+// reports whether the patch should be sent. former holds the object's managed fields from before
+// this command changed it. Each field that the command took over goes back to the managers that
+// owned it then.
 func giveBackFields(obj *metav1.PartialObjectMetadata, former []metav1.ManagedFieldsEntry) (changes, bool) {
 	if !slices.ContainsFunc(obj.ManagedFields, isOwnEntry) {
 		return changes{}, false

@@ -33,7 +33,9 @@ const (
 // version is left out because its fields differ.
 var migratorVersions = []string{"v1", "v1beta1"}
 
-// A migrator delegates the rewriting of objects to Kubernetes' storage version migrator.
+// A migrator delegates the rewriting of objects to Kubernetes' storage version migrator. That is a
+// controller in the cluster, which rewrites all objects of a resource when a
+// StorageVersionMigration object asks it to.
 type migrator struct{ *migration }
 
 // ask asks Kubernetes' migrator to rewrite all objects, and reports whether it succeeded. If not,
@@ -46,7 +48,8 @@ func (m migrator) ask(ctx context.Context) bool {
 	return err == nil
 }
 
-// request creates a StorageVersionMigration, waits for its result, and then deletes it.
+// request creates a StorageVersionMigration, waits for its result, and deletes it again. If the
+// migrator reports success, request double-checks that with confirm.
 func (m migrator) request(ctx context.Context) error {
 	// List the objects first, because the migrator would hang silently if they cannot be read.
 	before := map[types.UID]string{} // the resourceVersion of each object
@@ -87,9 +90,12 @@ func (m migrator) request(ctx context.Context) error {
 	return errors.New("the API server does not support it")
 }
 
-// confirm verifies the migrator's success by patching each object whose resourceVersion has not
-// changed. Usually these objects needed no migration, but the migrator also skips an object if a
+// confirm makes sure that the migrator has not skipped any object. before holds each object's
+// resourceVersion from before the migration, and confirm patches the objects that still have it.
+//
+// Usually these objects simply needed no migration. However, the migrator also skips an object if a
 // webhook denies the write with a status code that looks like a concurrent update or a deletion.
+// Patching the object again brings that error to light.
 func (m migrator) confirm(ctx context.Context, before map[types.UID]string) error {
 	err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(obj *metav1.PartialObjectMetadata) error {
 		if obj.ResourceVersion != before[obj.UID] {
@@ -190,9 +196,10 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 	return fmt.Errorf("it has not finished after %v", m.Timeout/2)
 }
 
-// wake unblocks the migrator by sending empty patches until an object changes. The migrator waits
-// for its cache to see a resourceVersion newer than the one it started with, which takes more than
-// a minute if nothing changes.
+// wake saves the migrator a long delay at its start. Before it rewrites anything, the migrator
+// waits for its cache to see a resourceVersion newer than the one it started with, which takes more
+// than a minute if no object changes. wake therefore sends empty patches until one of them changes
+// an object.
 func (m migrator) wake(ctx context.Context) error {
 	resource, errWritten := m.crd.resource(m.crd.storageVersion()), errors.New("written")
 	err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error {

@@ -26,8 +26,8 @@ const (
 	fieldManager = "wherry-migrate-storage"
 	pageSize     = 500
 
-	// mostFailures is the number of failed objects after which a pass gives up. Without a limit, every
-	// remaining object would have to wait for a webhook that is down.
+	// mostFailures is the number of failed objects after which a pass gives up. Without a limit, a
+	// webhook that is down could make the command sit through a timeout for every remaining object.
 	mostFailures = 10
 )
 
@@ -47,15 +47,18 @@ type changes struct {
 // An editFunc returns the changes for an object, and whether the object must be patched.
 type editFunc func(*metav1.PartialObjectMetadata) (changes, bool)
 
-// A pass patches a series of objects, and collects the failures.
+// A pass patches a series of objects. It continues when an object fails, and collects the failures
+// so that the user can see them together.
 type pass struct {
 	*migration
 	failures []string // a message for each object that could not be patched
 }
 
 // rewriteObjects patches each object of the CRD so that the server stores it in the storage
-// version, and updates its managed fields to match. If Kubernetes' migrator has already rewritten
-// the objects, it patches only those whose managed fields refer to an old version.
+// version, and updates its managed fields to match.
+//
+// alreadyStored means that Kubernetes' migrator has already rewritten the objects. In that case,
+// only those whose managed fields still refer to an old version are patched.
 func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) error {
 	edit := func(obj *metav1.PartialObjectMetadata) (changes, bool) {
 		if !slices.ContainsFunc(obj.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return m.crd.namesOld(e.APIVersion) }) {
@@ -76,9 +79,9 @@ func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) erro
 	}
 	err := m.eachObject(ctx, resource, patch)
 
-	// A single unconvertible object fails the whole list, with an error that doesn't name it. To
-	// identify the object, list the other versions: it needs no conversion at the version in which it
-	// is stored, and its patch then fails with its name.
+	// A single object that cannot be converted fails the whole list request, with an error that
+	// doesn't name the object. To identify it, try listing the other versions. The list can succeed at
+	// the version in which the object is stored, and patching the object then fails with its name.
 	for _, version := range m.crd.servedVersions() {
 		if err != nil && len(p.failures) == 0 && version != resource.Version {
 			_ = m.eachObject(ctx, m.crd.resource(version), patch) // keep the original error

@@ -4,8 +4,9 @@
 // Package storage migrates all objects of a CRD to the CRD's storage version, so that older
 // versions can be removed.
 //
-// The work is delegated to Kubernetes' storage version migrator if the cluster runs it. Otherwise,
-// the package sends each object an empty patch, which makes the API server store it again.
+// If the cluster runs Kubernetes' storage version migrator, the package asks it to rewrite the
+// objects. Otherwise, it sends each object an empty patch, which makes the API server store the
+// object again.
 //
 // The objects' managed fields and their dependents' owner references also refer to a version, and
 // would break when it is removed, so both are updated to the storage version too.
@@ -45,7 +46,8 @@ type Options struct {
 	Version string
 	// Timeout limits the whole migration. Kubernetes' migrator may use up to half of it.
 	Timeout time.Duration
-	// Settle is how long API servers may take to notice a storage version that was just deployed.
+	// Settle is how long to wait before rewriting objects, so that all API servers notice a storage
+	// version that was just deployed.
 	Settle time.Duration
 	// MigratorStart is how long to wait for Kubernetes' migrator to start. The limit is needed because
 	// a cluster may serve the migrator's API without running its controller.
@@ -95,9 +97,10 @@ func Migrate(ctx context.Context, out io.Writer, config *rest.Config, o Options)
 	}, nil
 }
 
-// withCause returns the error to report for a failed run. If ctx is done, its cause is more
-// informative than the aborted request's error. A list of failed objects is kept, though, because a
-// longer timeout would not fix them.
+// withCause returns the error to report for a failed run. After a timeout or Ctrl-C, err usually
+// just says that a request was aborted, so withCause returns the context's cause instead. If err
+// lists objects that could not be written, it returns both, because a longer timeout would not fix
+// those objects.
 func withCause(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() == nil:
@@ -143,8 +146,9 @@ func (m *migration) run(ctx context.Context) (err error) {
 	m.say("%s at %s: the storage version is %s, and storedVersions is [%s].",
 		m.CRD, m.host, version, strings.Join(m.crd.Status.StoredVersions, " "))
 
-	// Use Kubernetes' migrator only if storedVersions lists an old version. Even if it doesn't,
-	// rewrite the objects below, because a failed migrator may have removed that entry.
+	// Use Kubernetes' migrator only if storedVersions lists an old version. If it lists none, the
+	// objects are still rewritten below, because an earlier run of the migrator may have removed the
+	// old version from the list even though it failed.
 	alreadyStored := false
 	if len(m.crd.Status.StoredVersions) > 1 {
 		if err := sleep(ctx, m.Settle); err != nil {

@@ -9,8 +9,9 @@ import (
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 )
 
-// swapEntries updates the entries of the PROJECT file for a promotion. It moves the controller to
-// the promoted version, and also the admission webhooks unless keepWebhooks is set.
+// swapEntries updates the entries of the PROJECT file when the version to replaces from as the
+// stored version. It moves the controller to the promoted version's entry, and also the admission
+// webhooks unless keepWebhooks is set.
 func swapEntries(entries []resource.Resource, from, to resource.GVK, keepWebhooks bool) []resource.Resource {
 	old, promoted := entry(entries, from), entry(entries, to)
 	if !promoted.HasController() {
@@ -27,8 +28,9 @@ func swapEntries(entries []resource.Resource, from, to resource.GVK, keepWebhook
 	return entries
 }
 
-// withoutEntry returns the entries of the PROJECT file without old. If old is the hub, the stored
-// version becomes the hub.
+// withoutEntry returns the entries of the PROJECT file without old, the version that is being
+// retired. If old is the hub, through which all other versions are converted, the stored version
+// takes over that role.
 func withoutEntry(entries []resource.Resource, old resource.Resource, stored resource.GVK) []resource.Resource {
 	if old.HasConversionWebhook() {
 		copyConversion(&old, entry(entries, stored))

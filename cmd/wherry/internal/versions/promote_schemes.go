@@ -12,8 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// incompleteSchemes returns advice listing the schemes that may lack the old or the promoted
-// version after switchCode. A missing registration compiles, and fails only at run time.
+// incompleteSchemes checks that the project still registers the API versions that it uses, now that
+// switchCode has edited it. A missing AddToScheme call compiles, and fails only at run time. The
+// check is a heuristic, so the suspicious places are returned as advice rather than as an error.
 func (p promotion) incompleteSchemes() (advice string, err error) {
 	files, err := p.project.GoFiles()
 	if err != nil {

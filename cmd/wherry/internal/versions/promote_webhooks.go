@@ -79,8 +79,8 @@ func (p promotion) switchedValue(marker gosource.Marker, key, value string) stri
 }
 
 // moveWebhooks moves the kind's admission webhooks to the new version's directory. If they share
-// code with other files in the old directory, it leaves them there and returns advice, which is
-// harmless because webhooks work from any directory.
+// code with other files in the old directory, moving them would break the build, so it leaves them
+// there and says so in the advice. This is harmless, because webhooks work from any directory.
 func (p promotion) moveWebhooks() (advice string, err error) {
 	files, err := p.project.GoFolder(p.from.WebhookFolder())
 	if err != nil || p.keepWebhooks {
@@ -129,7 +129,8 @@ func (p promotion) moveWebhookFile(file *gosource.File) error {
 	)
 }
 
-// followWebhooks redirects all references to movedNames to the webhook package of the new version.
+// followWebhooks updates the code that uses the moved webhooks, such as cmd/main.go. It redirects
+// all references to movedNames to the webhook package of the new version.
 func (p promotion) followWebhooks(movedNames []string) error {
 	files, err := p.project.GoFiles()
 	if err != nil {

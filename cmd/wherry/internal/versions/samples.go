@@ -15,14 +15,17 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// Each version of a kind has a sample file. Its "own" objects are those of that kind and version.
-// It may also have "other" objects, such as a Secret that they need.
+// Each version of a kind has a sample file in config/samples. The code below distinguishes a
+// sample's "own" objects, which are those of its kind and version, from its "other" objects, such
+// as a Secret that the own objects need.
 //
-// Because the samples of all versions are applied together, the own objects need different names in
-// each sample, and each of the other objects may appear in only one sample.
+// The samples of all versions are applied to a cluster together. The own objects must therefore
+// have different names in each sample, such as backup-sample and backup-sample-v1, and each of the
+// other objects may appear in only one sample.
 //
-// The stored version's sample always holds the names that the user chose, as well as the other
-// objects. The tests read this sample, so they see the same objects after a promotion.
+// The stored version's sample is the one that the tests read. It holds the names that the user
+// chose, as well as the other objects. A promotion moves both to the new stored version's sample,
+// so that the tests keep seeing the same objects.
 
 // A sample is the parsed sample file of the version v.
 type sample struct {
@@ -30,8 +33,9 @@ type sample struct {
 	v project.Values
 }
 
-// withSample is like p.Values, but also finds a sample that the user has renamed. If the usual file
-// is missing and exactly one file satisfies isSampleOf, it uses that file.
+// withSample is like p.Values, but also finds a sample file that the user has renamed. If the usual
+// file is missing, it looks for a sample with objects of r's kind and version (see isSampleOf), and
+// uses that file if there is exactly one.
 func withSample(p *project.Project, r resource.Resource) project.Values {
 	v := p.Values(r)
 	if p.Files.Has(v.SampleFile()) {
@@ -231,9 +235,10 @@ func swapContents(old, promoted sample) (renamed bool, err error) {
 	return renamed, old.removeOthers()
 }
 
-// swapNames gives each copy in promoted the name of its original in old, and appends the old
-// version to the original's name. It skips copies that have been renamed since copySample, and
-// reports whether it renamed anything.
+// swapNames moves the user's object names to the promoted sample. For example, when v1 replaces
+// v1alpha1, the copy backup-sample-v1 becomes backup-sample, and the original becomes
+// backup-sample-v1alpha1. It skips copies that the user has renamed, and reports whether it renamed
+// anything.
 func swapNames(old, promoted sample) (renamed bool, err error) {
 	for _, o := range old.own() {
 		copies := promoted.own()

@@ -15,8 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// A search finds the places in a project that use one version of a kind, including those that the
-// compiler does not check, such as markers, strings and manifests.
+// A search finds the places in a project that use one version of a kind, so that wherry retire can
+// refuse to remove a version that is still needed. It includes places that the compiler does not
+// check, such as markers, strings and manifests.
 type search struct {
 	p        *project.Project
 	v        project.Values // the kind and version to look for
@@ -132,9 +133,12 @@ func isVersionOf(ref gosource.Reference, v project.Values) bool {
 		slices.ContainsFunc(ref.Beside(), isName)
 }
 
-// isOfThisKind reports whether a string containing the version may refer to the kind being searched
-// for, rather than to another kind with the same version. It looks at the strings in the same
-// statement first, and at the whole file if they name no kind.
+// isOfThisKind guesses whether a string such as "example.com/v1" refers to the kind being searched
+// for, or to another kind with the same group and version. It goes by the nearby strings:
+//
+//   - If a string in the same statement names one of those kinds, that decides it.
+//   - Otherwise, if no other kind has this version, the string must refer to this kind.
+//   - Otherwise, it counts only if some string in the file names this kind.
 func (s search) isOfThisKind(statementStrings, fileStrings []string) bool {
 	if s.namesKind(statementStrings, s.v) {
 		return true
