@@ -10,8 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// warnOfLostFields prints a warning for each finding. The advice goes on a separate line that is
-// identical for all versions of the kind, so that warnOfTypos prints it only once.
+// warnOfLostFields warns about fields that a conversion may have lost, with one line per finding.
+// The advice goes on a separate line that is identical for all versions of the kind, so that
+// warnOfTypos prints it only once.
 func (r *report) warnOfLostFields(kind string, findings []string, advice string) {
 	if len(findings) == 0 {
 		return
@@ -25,8 +26,9 @@ func (r *report) warnOfLostFields(kind string, findings []string, advice string)
 	}
 }
 
-// A storedOnlyLoss lists lost fields that exist only in a kind's storage version, as found with a
-// sample of another version.
+// A storedOnlyLoss is a pending warning from CheckConversion. It lists fields that exist only in a
+// kind's storage version and were lost in a round trip through the sample's version. The warning
+// waits until the end of the test, because a later CheckConversion call can make it unnecessary.
 type storedOnlyLoss struct {
 	kind     schema.GroupKind
 	findings []string

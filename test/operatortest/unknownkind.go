@@ -16,7 +16,8 @@ const unknownKindTimeout = 10 * time.Second
 // also finds the error where it is only quoted, as in the message of a condition.
 var noMatch = regexp.MustCompile(`no matches for kind "(\w+)"`)
 
-// unknownKind tracks, during one wait, how long the errors have been naming the same unknown kind.
+// unknownKind lets Eventually give up early when a CRD is missing from the cluster. It tracks how
+// long the errors of one Eventually call have been naming the same unknown kind.
 type unknownKind struct {
 	name  string    // the kind in the latest error, or "" if that error named none
 	since time.Time // when name last changed

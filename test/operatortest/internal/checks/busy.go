@@ -17,30 +17,33 @@ import (
 )
 
 const (
-	// maxBusyTime is how long CheckSpecs continues while other objects keep the operator busy. Each
-	// variant then takes several seconds, so 200 of them would exceed go test's default timeout.
+	// maxBusyTime limits CheckSpecs when the operator never becomes idle because it polls other
+	// objects. Each variant (a modified copy of the sample's spec) then takes several seconds, so 200
+	// of them would exceed go test's default timeout.
 	maxBusyTime = 3 * time.Minute
 
-	// timeToFinish is how much of go test's timeout a busy check reserves for restoring the sample and
-	// for the rest of the test.
+	// timeToFinish is how long before go test's timeout CheckSpecs stops in that situation. It leaves
+	// time to restore the sample and run the rest of the test.
 	timeToFinish = 2 * time.Minute
 )
 
-// countOtherObjects returns the number of other objects of the sample's kind.
+// countOtherObjects returns how many objects of the sample's kind exist besides the sample, which
+// is the object that the test passed in.
 func (c *specCheck) countOtherObjects(ctx context.Context) int {
 	var all unstructured.UnstructuredList
 	all.SetGroupVersionKind(c.Object.GroupVersion().WithKind(c.Object.Kind + "List"))
 
-	// A single object that cannot be converted fails the list, but should not fail the check.
+	// The list fails if even one object cannot be converted. That should not fail the check.
 	if err := c.Running.WithOperator(func() error { return c.Client.List(ctx, &all) }); err != nil {
 		c.report.notef("CheckSpecs assumes that the object is the only one of its kind: %v", err)
 	}
 	return max(len(all.Items)-1, 0)
 }
 
-// checkCanGoOn decides whether to continue with an operator that was never idle with either the
-// sample's spec or a variant. It returns nil if the operator seems to be polling other objects and
-// there is time left. Otherwise it returns errNeverIdle with the likely cause.
+// checkCanGoOn decides whether CheckSpecs continues after the operator stayed busy both with the
+// sample's spec and with a variant. A correct operator can look like that if it polls other objects
+// of the kind. If that seems to be the case and there is time left, checkCanGoOn returns nil.
+// Otherwise it returns errNeverIdle with the likely cause.
 func (c *specCheck) checkCanGoOn(withVariant reaction) error {
 	hasTime := time.Since(c.beganAt) < maxBusyTime && goTestLeavesAtLeast(timeToFinish)
 	if hasTime && withVariant.reconciledAmongOthers {
@@ -49,21 +52,22 @@ func (c *specCheck) checkCanGoOn(withVariant reaction) error {
 	return fmt.Errorf("%w. %s", errNeverIdle, c.whyBusy())
 }
 
-// goTestLeavesAtLeast reports whether a wait of the given length would end before go test's
-// timeout.
+// goTestLeavesAtLeast reports whether at least wait remains until go test's timeout.
 func goTestLeavesAtLeast(wait time.Duration) bool {
 	return deadline.Limit(deadline.Never) >= wait
 }
 
-// warnIfRestless warns if the operator never settled, even though that did not stop the check.
+// warnIfRestless warns if CheckSpecs carried on although the operator never stopped reconciling.
 func (c *specCheck) warnIfRestless(trials []*trial) {
-	// The metrics do not name objects, so a loop on the sample can look like polling of the others.
+	// The check assumed that other objects kept the operator busy. But the metrics do not name
+	// objects, so the real cause may have been a reconcile loop on the sample.
 	if slices.ContainsFunc(trials, (*trial).wasNeverIdle) {
 		c.report.warnf("was checked while the operator was never idle, so CheckSpecs may have missed a mistake. %s", c.whyBusy())
 		return
 	}
 
-	// Check the log too, because two writers that take turns can each be idle half of the time.
+	// The metrics can also miss a loop. If two writers keep undoing each other's changes, each can be
+	// idle half of the time. Look for a loop in the operator's log as well.
 	if loop, found := c.loggedLoop(); found && c.isOfSample(loop) && !c.sample.becameQuiet {
 		c.report.warnf("is reconciled again and again. %s", describeLoop(loop))
 	}
@@ -81,16 +85,18 @@ func (c *specCheck) whyBusy() string {
 		reasons = append(reasons, describeLoop(loop))
 	}
 
-	// Add the general advice unless the loop explains everything. Another object's loop may have
-	// ended, and the log does not say why a reconciler requeues.
+	// Add the general advice unless the logged loop is a complete explanation. It is not if it
+	// concerns another object, since that loop may have ended, or if it comes from requeueing, since
+	// the log does not say why a reconciler requeues.
 	if !found || !c.isOfSample(loop) || strings.Contains(loop.Remedy, "RequeueAfter") {
 		reasons = append(reasons, busyAdvice)
 	}
 	return strings.Join(reasons, " ")
 }
 
-// loggedLoop returns the first loop that the operator logged for the sample. It falls back to any
-// object's loop, because an operator logs each cause only once, even if it affects many objects.
+// loggedLoop returns the first reconcile loop that the operator logged for the sample. If there is
+// none, it returns the first loop of any object. An operator logs each cause only once, so a loop
+// that also affects the sample may appear under another object's name.
 func (c *specCheck) loggedLoop() (loop operatorlog.Loop, found bool) {
 	loops := c.Running.Loops()
 	if len(loops) == 0 {

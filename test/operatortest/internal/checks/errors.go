@@ -15,12 +15,14 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
-// errRejected marks an error that the API server or a webhook returned for one of the check's
-// writes. Rejection is a correct way to handle a variant.
+// errRejected wraps the error when the API server or a webhook rejects one of the check's own
+// writes. This is not a test failure, because rejecting a generated spec is a valid way to handle
+// it.
 var errRejected = errors.New("the API server has rejected a request")
 
-// errNeverIdle means that the operator never settles, even with the sample's spec. Continuing would
-// make every step of the check run to its limit, until go test times out.
+// errNeverIdle means that the operator never stops reconciling, even with the spec that the test
+// itself wrote. The check cannot usefully continue, because every step would wait as long as it is
+// allowed to, until go test times out.
 var errNeverIdle = errors.New("the operator is never idle, even with the sample's spec")
 
 // busyAdvice gives the usual reasons why an operator is constantly busy.
@@ -70,8 +72,9 @@ type stepError struct {
 	err    error
 }
 
-// variantError wraps err from a step with v, adding advice on how to skip v. It does not blame v if
-// any other variant would have ended the same way.
+// variantError turns err, which occurred while trying the generated spec v, into a failure that
+// names v and explains how to skip it. If the operator is never idle or go test is out of time, v
+// is not at fault, so the error does not mention it.
 func variantError(target Target, v variants.Variant, err error) error {
 	if errors.Is(err, errNeverIdle) {
 		return err

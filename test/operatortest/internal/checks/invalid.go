@@ -12,9 +12,13 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// checkChildrenAreValid returns an error if the operator failed to create a child because the child
-// is invalid. createdAt is when the variant's object was created, and earlierFailures is the number
-// of errors logged for its name before then.
+// checkChildrenAreValid returns an error if the operator built an invalid child for the object that
+// CheckSpecs just created. For example, omitting an optional image may yield a Deployment that the
+// API server rejects.
+//
+// The last two arguments exclude problems of earlier objects with the same name. createdAt is when
+// this object was created, and earlierFailures is how many errors had been logged for the name by
+// then.
 func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, createdAt time.Time, earlierFailures int) error {
 	rejected, err := c.rejectedChildren(ctx, now.snapshot, createdAt)
 	if err != nil {
@@ -43,7 +47,8 @@ func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdA
 		}
 		child := written.Key{GroupVersionKind: kind, NamespacedName: rejection.Name}
 
-		// An invalid child with generateName has no known name, so it cannot be matched to a retry.
+		// If an invalid child used generateName, there is no name under which to look for a successful
+		// retry, so always report it.
 		hasGeneratedName := child.Name == "" && !rejection.Malformed
 		if hasGeneratedName || c.isMissing(ctx, child, lastSeen, now.writes) {
 			rejected = append(rejected, fmt.Sprintf("%s: %s", child, rejection.Causes))

@@ -16,8 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// Operator is what the checks need from a running operator. See the methods of
-// *rehearsal.Rehearsal, which implements it, for details.
+// Operator is the checks' view of a running operator. *rehearsal.Rehearsal implements it and
+// documents the methods in detail. This package's tests use a scripted implementation instead.
 type Operator interface {
 	Process
 	Monitor
@@ -57,6 +57,7 @@ type Monitor interface {
 type Manifests interface {
 	// Versions returns the versions in the CRD of kind, or nil if there is no such CRD.
 	Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion
-	// ExcuseNames exempts the roles from having to list names that contain marker.
+	// ExcuseNames keeps the test from failing when a role's resourceNames lack a name that contains
+	// marker. CheckSpecs uses it for the names that it makes up.
 	ExcuseNames(marker string)
 }

@@ -15,8 +15,9 @@ import (
 // UnstableAdvice gives the usual reasons why an operator keeps changing a field.
 const UnstableAdvice = "Look for the time, a random value or the order of a map. Store a generated value only once, as keep.Once does."
 
-// Restart returns an error if two restarts of the operator both change the same field. It adds its
-// other messages to report.
+// Restart implements CheckRestart. It restarts the operator and compares what the old and the new
+// process wrote. If a field changed, it restarts the operator again, and returns an error if that
+// field changes a second time. Warnings and notes go into report.
 func Restart(ctx context.Context, target Target, report *Report) error {
 	o := newObserver(ctx, target)
 	sample, err := o.awaitSample(ctx, report)
@@ -67,7 +68,8 @@ type restartCheck struct {
 	sample status // the object's status before the first restart
 }
 
-// restartOperator starts a new process and waits for it to finish its work.
+// restartOperator replaces the operator's process, waits until the new one has finished
+// reconciling, and returns the resulting state.
 func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
 	if err := c.Running.StopOperator(); err != nil {
 		return snapshot{}, err
@@ -91,7 +93,8 @@ func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
 	return after.snapshot, nil
 }
 
-// changesBetween returns the fields that the operator has changed, without the test's exceptions.
+// changesBetween returns the fields that the operator changed between two states, apart from those
+// that the test allows to change through its except arguments.
 func (c restartCheck) changesBetween(ctx context.Context, before, after written.State) ([]written.Field, error) {
 	var changes []written.Field
 	for _, field := range after.ChangedSince(before) {
@@ -112,8 +115,8 @@ func (c restartCheck) changesBetween(ctx context.Context, before, after written.
 	return changes, nil
 }
 
-// checkExceptions returns an error for an exception that matches none of the operator's writes,
-// because it is probably misspelt.
+// checkExceptions returns an error if one of CheckRestart's except arguments matches nothing that
+// the operator wrote, because that argument is probably misspelt.
 func checkExceptions(exceptions []string, writes written.State) error {
 	for _, exception := range exceptions {
 		if !writes.Has(exception) {
@@ -138,7 +141,8 @@ func changedAgain(first, second []written.Field) []written.Field {
 	return again
 }
 
-// exceptionsFor returns the exceptions that cover fields, sorted and without duplicates.
+// exceptionsFor returns the except arguments that would allow fields to change, sorted and without
+// duplicates.
 func exceptionsFor(fields []written.Field) []string {
 	var exceptions []string
 	for _, field := range fields {

@@ -10,9 +10,11 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
-// restore leaves a copy of the sample in place for the rest of the test. The object is usually gone
-// by now, but if the check stopped early, it may still exist with the spec of either the sample or
-// the last variant.
+// restore is the last step of CheckSpecs. It puts back the sample, the object that the test passed
+// in, so that the rest of the test can use it.
+//
+// Usually the check has deleted the object by now. If it stopped early, the object may still exist,
+// either with its original spec or with that of last, the most recent variant.
 func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
 	now, err := c.observe(ctx)
 	if err != nil {
@@ -29,9 +31,10 @@ func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
 	return nil
 }
 
-// replaceWithSample removes the object, which has the spec of current, recreates the sample, and
-// waits until it is as ready as it was at the start. If that does not happen, replaceWithSample
-// warns, and later calls skip the wait.
+// replaceWithSample deletes the object, recreates it with its original spec, and waits until it is
+// as ready as it was before the check. current is the variant that the old object has. If the new
+// object does not become ready, replaceWithSample only warns, and later calls do not wait for
+// readiness.
 func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Variant) error {
 	if err := c.remove(ctx, current); err != nil {
 		return err
@@ -60,7 +63,9 @@ func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Vari
 	return nil
 }
 
-// hasRecovered reports whether the object exists, and is ready if that can be expected.
+// hasRecovered reports whether the object exists, is not being deleted, and is ready. Readiness is
+// not required if the sample was unready to begin with, or if an earlier replacement never became
+// ready.
 func (c *specCheck) hasRecovered(now snapshot) bool {
 	if now.isGone() || now.obj.GetDeletionTimestamp() != nil {
 		return false

@@ -14,8 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// status holds the fields that operators commonly use to report progress. A kind may have any of
-// them, or none.
+// status is the part of an object's status from which the checks tell whether the operator has
+// finished. The checks must work for any CRD, so it holds the fields that operators commonly use to
+// report progress. A kind may have any of them, or none.
 type status struct {
 	conditions []metav1.Condition
 	phase      string
@@ -80,9 +81,11 @@ func (s status) isKnownUnready() bool {
 	return s.isOutdated() || (s.has("Ready") && !s.isTrue("Ready"))
 }
 
-// isReady reports whether the Ready condition is true. For a kind without that condition, the
-// sample defines readiness: the object must be in the sample's phase, and every condition that is
-// true in the sample must be true.
+// isReady reports whether the Ready condition is true and the status is not outdated.
+//
+// For a kind without that condition, it compares s with sample, the status of the test's original
+// object, which is assumed to be ready. The phase must be the same, and every condition that is
+// true in sample must be true in s.
 func (s status) isReady(sample status) bool {
 	if s.isOutdated() {
 		return false

@@ -14,15 +14,16 @@ import (
 // wholeTimeout is a poll limit so high that only WaitTimeout ends the wait.
 const wholeTimeout = math.MaxInt
 
-// A deletion describes the object at the moment when the check deleted it.
+// A deletion describes an object that CheckSpecs deleted: which generated spec it had, and whether
+// it was ready at that moment.
 type deletion struct {
 	variant  variants.Variant
 	wasReady bool
 }
 
-// shouldFinish reports whether a correct operator is expected to finish the deletion. It is not
-// expected to if an invented value kept the object from becoming ready, because the cleanup may,
-// for example, need credentials from a Secret with an invented name.
+// shouldFinish reports whether a correct operator can be expected to finish the deletion. If a
+// made-up value kept the object from becoming ready, it may block the cleanup too. For example, the
+// cleanup may need credentials from a Secret whose name was made up.
 func (d deletion) shouldFinish() bool {
 	return d.wasReady || d.variant.OnlyOmits
 }
@@ -43,9 +44,9 @@ func (d stuckDeletion) remedy() string {
 	return "removed the finalizers"
 }
 
-// cleanupLimit returns how many polls to wait for d, given the earlier stuck deletions. A slow
-// cleanup needs the whole timeout, but a stuck one must not be allowed to use it up for every
-// variant.
+// cleanupLimit returns how many polls to wait for the deletion d to finish. A slow cleanup may need
+// the whole WaitTimeout, but waiting that long for every spec would take far too long if cleanups
+// never finish. The limit therefore shrinks once similar deletions have become stuck.
 func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 	if isAlwaysStuck(stuck) {
 		return mediumWait // enough to see a panic in the cleanup
@@ -54,8 +55,9 @@ func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 		return longWait
 	}
 
-	// Ready and unready objects each get the whole timeout once. Only a ready object causes a warning,
-	// which must not be based on a wait that was shortened because of an unready one.
+	// Ready and unready objects each get the whole timeout once. Only a stuck ready object causes a
+	// warning, and that warning should not rest on a wait that was cut short because an unready object
+	// got stuck earlier.
 	for _, earlier := range stuck {
 		if earlier.shouldFinish() && earlier.wasReady == d.wasReady {
 			return longWait
@@ -64,7 +66,8 @@ func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 	return wholeTimeout
 }
 
-// isAlwaysStuck reports whether even the deletion of a ready sample got stuck.
+// isAlwaysStuck reports whether a deletion got stuck even for a ready object with its original
+// spec. In that case, no other deletion is likely to finish either.
 func isAlwaysStuck(stuck []stuckDeletion) bool {
 	return slices.ContainsFunc(stuck, func(d stuckDeletion) bool { return d.variant.Name == ownSpecName && d.wasReady })
 }

@@ -13,14 +13,15 @@ import (
 // RejectedPrefix begins each note about a variant that the API server has rejected.
 const RejectedPrefix = "Rejected"
 
-// A summary records what CheckSpecs tried and what it skipped.
+// A summary tells the user at the end of CheckSpecs which variants (modified copies of the test's
+// spec) were tried, and why the others were skipped.
 type summary struct {
 	trials      []*trial
 	beyondLimit []variants.Variant
 	untouched   []string // the fields for which there is no variant
 }
 
-// tried returns the number of variants that have reached the operator.
+// tried returns the number of variants that the operator reconciled.
 func (s summary) tried() int {
 	count := 0
 	for _, t := range s.trials {

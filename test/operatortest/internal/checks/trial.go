@@ -12,7 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
-// A trial is a variant with the outcomes of trying it.
+// A trial records the results for one variant, which is a modified copy of the spec of the sample,
+// the object that the test passed in. CheckSpecs can try a variant in two ways: by updating the
+// existing object, and by creating a new one.
 type trial struct {
 	variant          variants.Variant
 	update, creation outcome
@@ -28,7 +30,8 @@ type outcome struct {
 	neverIdle    bool  // the operator was busy all the time, both with it and with the sample's spec
 }
 
-// storedOutcome returns the outcome of a variant that was stored after the snapshot before.
+// storedOutcome returns the outcome for a variant that the API server accepted, given the state
+// before the write and the operator's reaction to it.
 func storedOutcome(before snapshot, after reaction) outcome {
 	return outcome{stored: true, reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
 }
@@ -70,8 +73,9 @@ func (t *trial) needsCreation() bool {
 	return !t.update.changedChild
 }
 
-// tryUpdate applies the spec of v to the object, lets the operator react, and reverts the spec. On
-// success, it leaves an object equivalent to the sample.
+// tryUpdate tries v as an update. It applies v's spec to the object, waits for the operator to
+// react, and reverts the spec. Unless it returns an error, the object ends up equivalent to the
+// sample, ready for the next variant.
 func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome, error) {
 	before, err := c.observe(ctx)
 	if err != nil {
@@ -103,9 +107,9 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 	return result, err
 }
 
-// changeBack reverts the object from the spec of v to the sample's. If the change cannot be undone,
-// as with an enlarged volume, it replaces the object. It reports whether the operator was never
-// idle with either spec.
+// changeBack reverts the object from v's spec to the sample's. If the change cannot be undone, as
+// with an enlarged volume, or the object does not become ready again, it deletes and recreates the
+// object. It reports whether the operator stayed busy with both specs.
 func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant reaction) (neverIdle bool, err error) {
 	changed, err := c.setSpec(ctx, withVariant.obj, c.ownSpec.Spec)
 	if err != nil && !errors.Is(err, errRejected) {
@@ -120,7 +124,8 @@ func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVari
 		return false, fmt.Errorf("after the change back: %w", err)
 	}
 
-	// One busy wait may be a long rollout, but two in a row with different specs mean endless work.
+	// Staying busy after one change may just mean a long rollout. Staying busy after both suggests
+	// that the operator never stops.
 	neverIdle = withVariant.neverIdle && after.neverIdle
 	if neverIdle {
 		if err := c.checkCanGoOn(withVariant); err != nil {
@@ -133,8 +138,8 @@ func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVari
 	return neverIdle, nil
 }
 
-// tryCreation creates the object with the spec of v, lets the operator react, and deletes the
-// object again.
+// tryCreation tries v as a new object. It creates the object, waits for the operator to react, and
+// deletes it again. If v only omits fields, it also checks that the children are valid.
 func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcome, error) {
 	before, err := c.observe(ctx)
 	if err != nil {
@@ -167,7 +172,8 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 		}
 	}
 
-	// An invented value, such as the pull policy "invented", may legitimately make a child invalid.
+	// Require valid children only if v merely omits fields. A made-up value, such as the pull policy
+	// "invented", may make a child invalid through no fault of the operator.
 	if v.OnlyOmits {
 		if err := c.checkChildrenAreValid(ctx, after, createdAt, earlierFailures); err != nil {
 			return result, err

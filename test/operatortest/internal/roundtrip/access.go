@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// value returns the field's JSON value, or nil if its object has none.
+// value returns the field's JSON value, or nil if the field is not set.
 func (f field) value() any {
 	return f.object[f.name]
 }
@@ -38,7 +38,8 @@ func isRejection(err error) bool {
 	return errors.As(err, &rejection)
 }
 
-// withInternalErrorAsRejection returns a converter that turns [ErrInternal] into a [Rejection].
+// withInternalErrorAsRejection wraps convert so that [ErrInternal] counts as the conversion
+// refusing the object, a [Rejection], rather than as a failed request.
 func withInternalErrorAsRejection(convert Converter) Converter {
 	return func(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
 		converted, err := convert(ctx, object, version)

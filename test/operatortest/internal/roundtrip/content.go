@@ -11,10 +11,12 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// The elements of a list or map field are its items or values, at any depth. For any other field,
-// the only element is the value itself.
+// This file lets the checks treat a field the same way whether it holds one value or a collection.
+// It does so in terms of elements. The elements of a list or map are its innermost values, such as
+// the strings of a map[string][]string. Any other field has one element, its value.
 
-// A shape classifies the elements of a field.
+// A shape is the general type of a field's elements. It determines which test values the field is
+// given, and how to tell whether they survived a conversion.
 type shape int
 
 const (
@@ -90,17 +92,18 @@ func withElements(value any, schema *apiextensionsv1.JSONSchemaProps, element an
 	return entries
 }
 
-// hasContent reports whether the field has a value that Go would not send for an unset field.
+// hasContent reports whether the field holds a value that Go would not send for an unset field.
 func (f field) hasContent() bool { return !isBlank(f.value()) }
 
-// isSet is like hasContent, but also counts an empty struct, which cannot have content.
+// isSet is like hasContent, but also accepts {} for a struct without fields, whose presence is all
+// that it can express.
 func (f field) isSet() bool {
 	return f.hasContent() || (f.shape() == emptyStructShape && f.hasObject())
 }
 
-// hasSurvived reports whether any trace of a made-up value remains in the field. For free-form JSON
-// even {} counts, because that is what remains if the conversion parses the JSON and ignores a
-// made-up key.
+// hasSurvived reports whether the field, which was given a test value, is still set after a round
+// trip. For free-form JSON even {} counts, because that is what remains if the conversion parses
+// the JSON and ignores the test value's unknown key.
 func (f field) hasSurvived() bool {
 	return f.isSet() || (f.shape() == freeFormShape && f.hasObject())
 }
@@ -116,7 +119,8 @@ func hasObject(value any, schema *apiextensionsv1.JSONSchemaProps) bool {
 	return isObject
 }
 
-// isBlank reports whether the JSON value consists only of what Go may send for unset fields.
+// isBlank reports whether the JSON value is one that Go may send for an unset field, such as false,
+// 0 or "0s". A list or object is blank if everything in it is.
 func isBlank(value any) bool {
 	const zeroQuantity, zeroDuration = "0", "0s"
 

@@ -13,8 +13,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
-// isDerived reports whether the conversion computes the Boolean at path from other fields, which a
-// CEL rule can make legitimate. sent is an object whose false at path came back as true.
+// isDerived reports whether there is a legitimate reason why the false at path in sent came back
+// from a round trip as true: the conversion computes the Boolean from other fields, to which a CEL
+// rule ties it.
 //
 // For example, given the rule self.tls == has(self.secret), the other version needs no tls field,
 // because the conversion can set tls to true whenever there is a secret. An object with tls: false
@@ -45,8 +46,8 @@ func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, pa
 		return false, nil
 	}
 
-	// Second, turn off the other fields in the rule, such as the secret. If false survives in one of
-	// these variants, the Boolean is derived from those fields.
+	// Second, turn off the other fields in the rule, for example by removing the secret. If false then
+	// survives, the Boolean is derived from those fields.
 	for _, variant := range t.withRelatedFieldsOff(sent, candidate) {
 		got, err := convertThrough(ctx, t.convert, variant, t.other, t.own)
 		if isRejection(err) {
@@ -62,8 +63,9 @@ func (t trip) isDerived(ctx context.Context, sent *unstructured.Unstructured, pa
 	return false, nil
 }
 
-// withRelatedFieldsOff returns copies of sent, each trying one "off" value for one of the fields
-// that a rule equates with derived.
+// withRelatedFieldsOff returns copies of sent in which derived might validly be false. Each copy
+// turns off one of the fields that a CEL rule equates with derived, using a value from
+// valuesForOff.
 //
 // The changes accumulate, so a field keeps its last value in all later copies. Given the rule
 // self.tls == (has(self.issuer) || has(self.secret)), the first copy lacks the issuer and the

@@ -12,19 +12,23 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
-// madeUpValues returns the values to try for the field's elements, only one of which needs to
-// survive. Structs omit the fields whose paths are in except.
+// madeUpValues returns test values for a field that is unset or zero, to find out whether the
+// conversion copies it. For a list or map, they are values for its items. There are several because
+// the conversion may reject or round some, and only one needs to survive. Struct values omit the
+// fields whose paths are in except.
 func (b blankField) madeUpValues(except []string) []any {
 	values := madeUpElements(&b.schema, b.path, except)
 
-	// If the conversion parses free-form JSON, also offer it the keys that it knows.
+	// If the field is free-form JSON here but a struct in the other version, the conversion must be
+	// parsing it. Add values with the keys of that struct.
 	if b.shape() == freeFormShape && b.counterpart != nil && shapeOf(b.counterpart) == structShape {
 		values = append(values, madeUpElements(b.counterpart, b.path, except)...)
 	}
 	return values
 }
 
-// madeUpElements returns values for the elements of the field at path.
+// madeUpElements returns test values for the field at path, or for its items if it is a list or
+// map.
 func madeUpElements(schema *apiextensionsv1.JSONSchemaProps, path string, except []string) []any {
 	switch shapeOf(schema) {
 	case structShape:
@@ -74,9 +78,9 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 		values = []any{true}
 
 	case schema.Type == "integer", schema.Type == "number":
-		// Include a large number for each of int16, int32 and int64. There are two for int32, because it
-		// takes two results to tell a rounded number from a constant. The second is listed late, because
-		// madeUpStructs uses only the first four values.
+		// Include a large number that fits each of int16, int32 and int64. int32 has a second one, 2e9,
+		// because tryAsRequired needs two results to tell a rounded number from a default. It comes late
+		// in the list because madeUpStructs uses only the first four values.
 		for _, number := range []float64{1, 1 << 14, 1 << 30, 1 << 50, 2e9, -1} {
 			values = append(values, asDecoded(withinBounds(number, schema)))
 		}

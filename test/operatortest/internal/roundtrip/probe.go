@@ -13,7 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// A probe is an experiment that shows whether the defaults of the other version damage an object.
+// A probe tests whether the CRD defaults of another API version overwrite a value. The object is
+// converted to that version and back twice, once without the defaults and once with them. If a
+// value survives only the first time, a default is to blame.
 type probe struct {
 	// sent is the object to convert, in its own version.
 	sent *unstructured.Unstructured
@@ -28,8 +30,8 @@ type probe struct {
 // lostToDefaults runs a probe. It returns a line for each value that survives the trip only without
 // the other version's defaults, such as "retain is lost (v2 has a default for wipe)".
 //
-// If the conversion rejects the object, it returns neither lines nor an error, because the values
-// are made up and a rejection loses no data.
+// If the conversion rejects the object, lostToDefaults returns neither lines nor an error. The
+// object holds generated values that may well be invalid, and a rejection loses no data.
 func (t trip) lostToDefaults(ctx context.Context, p probe) ([]string, error) {
 	inOtherVersion, gotWithoutDefaults, err := t.withoutDefaults(ctx, p.sent)
 	if err != nil {
@@ -66,8 +68,8 @@ func setDefaults(object *unstructured.Unstructured, version Version, selected fu
 			return
 		}
 
-		// Don't blame the default if this version forbids 0, as with a minimum of 1. It could not have
-		// stored a 0 anyway, so a pointer would not help.
+		// Skip a field whose schema may forbid 0, as with a minimum of 1. This version could not store a
+		// 0 anyway, so the usual fix of making the field a pointer would not help.
 		if f.isBooleanOrNumber() && f.mayForbidZero() {
 			return
 		}
@@ -81,7 +83,8 @@ func setDefaults(object *unstructured.Unstructured, version Version, selected fu
 }
 
 // defaultCanHideZero reports whether the field's default may replace a false or 0 that Go omitted.
-// The value may also be inside a struct that omitzero omits as a whole.
+// Unlike defaultCanReplaceZero, it also considers the default of a struct, since omitzero omits a
+// whole struct whose fields are all zero.
 func (f field) defaultCanHideZero() bool {
 	if f.schema.Default == nil {
 		return false

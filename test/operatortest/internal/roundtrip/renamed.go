@@ -18,9 +18,9 @@ import (
 // For example, a conversion turns retain: true into wipe: false. Go omits the false, so the API
 // server applies wipe's default of true, and the object comes back without retain.
 //
-// Because only the conversion knows that retain and wipe belong together, this function uses
-// probes. Each converts an object with and without the defaults, and reports the values that
-// survive only without them.
+// The schemas do not show that retain and wipe belong together, so this function finds out by
+// experiment. Each experiment, called a probe, converts an object with and without the defaults,
+// and reports the values that survive only without them.
 func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.Unstructured) ([]string, error) {
 	if !t.other.Storage && !t.other.Served {
 		return nil, nil // no object is written in that version, so its defaults are never applied
@@ -63,8 +63,9 @@ func (t trip) changedByOtherDefaults(ctx context.Context, filled *unstructured.U
 	return lines, nil
 }
 
-// renamedFields returns the Booleans and numbers of filled that the other version does not have at
-// the same path. For a path into a list or a map, it returns the field of the first item.
+// renamedFields returns the Booleans and numbers of filled that the other version lacks at the same
+// path, and so presumably stores under another name. For a path into a list or a map, it returns
+// the field of the first item.
 func (t trip) renamedFields(filled *unstructured.Unstructured) map[string]field {
 	otherFields := declaredFields(t.other)
 
@@ -77,8 +78,9 @@ func (t trip) renamedFields(filled *unstructured.Unstructured) map[string]field 
 	return renamed
 }
 
-// otherValueToTry returns a second value to test: the negation of a Boolean, or 0 for a number. ok
-// is false if that value may be invalid or is already tested elsewhere.
+// otherValueToTry returns a value to test besides the field's current one: the negation of a
+// Boolean, or 0 for a number. ok is false if that value may be invalid or is already tested
+// elsewhere.
 func (f field) otherValueToTry() (value any, ok bool) {
 	// A conversion need not preserve a value that no user can write.
 	if len(f.schema.Enum) > 0 || f.mayForbidZero() || f.dependsOnOthers() {
@@ -103,7 +105,7 @@ func (f field) otherValueToTry() (value any, ok bool) {
 	return value, true
 }
 
-// wholeObjectProbe looks for any value of sent that is lost or changed.
+// wholeObjectProbe returns a probe that reports any value of sent that is lost or changed.
 //
 // It applies only the defaults that can replace false or 0, because others may legitimately change
 // a value. For example, if the other version has a tag field with a default, the image "nginx"
@@ -118,8 +120,9 @@ func wholeObjectProbe(sent *unstructured.Unstructured) probe {
 	}
 }
 
-// fieldProbe checks only the Boolean or number at path, which must be true, false or 0 in sent. It
-// can apply all defaults, because it ignores their effect on other fields.
+// fieldProbe returns a probe for just the Boolean or number at path, which must be true, false or 0
+// in sent. Unlike wholeObjectProbe, it applies all defaults, because it ignores their effect on
+// other fields.
 func (t trip) fieldProbe(sent *unstructured.Unstructured, path string) probe {
 	sentFields := presentFields(sent, t.own)[path]
 	return probe{

@@ -14,18 +14,22 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
 )
 
-// otherSettings returns variants of b.start in which the field may take effect even if it does not
-// in b.start. The first omits the optional fields, since one of them may be an alternative to this
-// field. The second enables every feature. Each of the rest changes one Boolean or enum, such as
-// "enabled" or "type".
+// otherSettings returns the objects in which to retry a field that was lost in a round trip. A
+// correct conversion may copy a field only when it applies, such as a port whose feature is
+// enabled, so each object is a copy of b.start with different settings, or values of other fields:
+//
+//   - The first omits the optional fields, since one of them may be an alternative to b.
+//   - The second sets every false Boolean to true.
+//   - Each of the rest changes one Boolean or enum, such as "enabled" or "type".
 func (b blankField) otherSettings() []*unstructured.Unstructured {
 	variants := []*unstructured.Unstructured{b.withoutOptionalFields(), b.withOtherBooleansTrue()}
 	return append(variants, b.withOneSettingChanged(b.start, b.mayDependOn)...)
 }
 
-// rareSettings is like otherSettings, but covers less common conditions: that another number is
-// set, or that an enum in another struct has a certain value. It also tries these with every
-// feature enabled, since a number or enum may matter only then.
+// rareSettings is like otherSettings, but covers less common conditions for copying a field: that
+// another number is nonzero, or that an enum in a neighbouring struct has a certain value. It tries
+// each of them both in b.start and with all Booleans true, since the number or enum may matter only
+// when a feature is enabled.
 func (b blankField) rareSettings() []*unstructured.Unstructured {
 	var variants []*unstructured.Unstructured
 	for _, object := range []*unstructured.Unstructured{b.start, b.withOtherBooleansTrue()} {
@@ -46,8 +50,8 @@ func withoutDuplicates(objects []*unstructured.Unstructured) []*unstructured.Uns
 	return distinct
 }
 
-// withOneSettingChanged returns a copy of object for each alternative value of each selected field,
-// other than b itself.
+// withOneSettingChanged returns copies of object that each differ from it in one field. There is a
+// copy for every alternative value of every field that isSelected accepts, apart from b itself.
 func (b blankField) withOneSettingChanged(object *unstructured.Unstructured, isSelected func(field) bool) []*unstructured.Unstructured {
 	var variants []*unstructured.Unstructured
 	fields := fieldsByPath(object.Object, b.trip.own)
@@ -69,8 +73,8 @@ func (b blankField) withOneSettingChanged(object *unstructured.Unstructured, isS
 	return variants
 }
 
-// withoutOptionalFields returns a copy of b.start that keeps only b and the fields that are always
-// present.
+// withoutOptionalFields returns a copy of b.start without its optional fields. It keeps b, the
+// structs that enclose b, and fields with a default, which the API server would put back.
 func (b blankField) withoutOptionalFields() *unstructured.Unstructured {
 	object := b.start.DeepCopy()
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
@@ -82,7 +86,8 @@ func (b blankField) withoutOptionalFields() *unstructured.Unstructured {
 	return object
 }
 
-// withOtherBooleansTrue returns a copy of b.start in which every false, except b's, is true.
+// withOtherBooleansTrue returns a copy of b.start in which every false Boolean except b is set to
+// true.
 func (b blankField) withOtherBooleansTrue() *unstructured.Unstructured {
 	object := b.start.DeepCopy()
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
@@ -111,7 +116,8 @@ func (b blankField) withOtherNumbersSet(object *unstructured.Unstructured) *unst
 	return object
 }
 
-// mayDependOn reports whether setting is a Boolean or enum of a struct that encloses b.
+// mayDependOn reports whether setting is likely to control whether b is converted, because it is a
+// Boolean or enum in a struct that encloses b.
 func (b blankField) mayDependOn(setting field) bool {
 	isSwitch := setting.schema.Type == "boolean" || setting.isEnum()
 	return isSwitch && b.isInside(setting.structPath())

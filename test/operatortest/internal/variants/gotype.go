@@ -9,7 +9,8 @@ import (
 )
 
 // projectOf returns the import path prefix of the project that declares kind, such as
-// "example.com/shop/" for a kind in example.com/shop/api/v1. If the path has no api directory, only
+// "example.com/shop/" for a kind in example.com/shop/api/v1. The prefix distinguishes the project's
+// own fields from those of imported types such as PodSpec. If the path has no api directory, only
 // the kind's own package and those below it count as the project.
 func projectOf(kind reflect.Type) string {
 	path := kind.PkgPath() + "/"

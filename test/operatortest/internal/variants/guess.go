@@ -11,21 +11,25 @@ import (
 	"strings"
 )
 
-// A guess is a placeholder for an invented string while a spec is being built. It holds all the
-// candidates that fit the field's pattern and Go type, the first of which is in use.
+// A guess stands in for an invented string while a spec is being built. The schema rarely says
+// whether a string is a host name, a URL or a duration, so a guess lists all the candidates that
+// fit the field's pattern and Go type. The first one is the candidate in use.
 //
-// A format, a CEL rule such as isURL(self), or a webhook may still reject that candidate. Instead
-// of evaluating those, this package moves on to the next candidate when the API server rejects one.
+// A format, a CEL rule such as isURL(self), or a webhook may still reject that candidate. This
+// package evaluates none of those. Instead, the caller sends the spec to the API server, and calls
+// [Variant.Next] if it is rejected.
 type guess []string
 
-// resolve returns a copy of draft in which each guess is replaced by its first candidate.
+// resolve turns draft, a spec that contains guesses, into plain JSON. It returns a copy in which
+// each guess is replaced by its first candidate.
 func resolve(draft any) any {
 	return replaceGuesses(draft, "spec", func(_ string, g guess) any { return g[0] })
 }
 
-// Next returns the variant to try after the API server has rejected v. It advances each invented
-// string within rejectedFields to its next candidate, or all of them if rejectedFields is empty.
-// Fields use the syntax of the causes in the server's error, such as "spec.targets[1].url".
+// Next returns the variant to try after the API server has rejected v. It is the same as v, except
+// that the invented strings within rejectedFields move on to their next candidates. If
+// rejectedFields is empty, any invented string may move on. The fields are written as in the
+// server's error, such as "spec.targets[1].url".
 //
 // ok is false if none of those strings has another candidate.
 func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
@@ -36,8 +40,9 @@ func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
 			return g
 		}
 
-		// Unless the error singles this string out, it may be a valid name, say of a ConfigMap. It must
-		// then keep the word Invented, so that a role is not blamed for omitting that name.
+		// If the error could refer to several strings, this one may be fine, and may be the name of a
+		// ConfigMap, say. In that case, move only to a candidate that still contains the word Invented.
+		// That word is what stops the test from failing when a role's resourceNames lack the name.
 		isSingledOut := len(suspects) == 1 || slices.Contains(locationsOf(rejectedFields), location)
 		if isSingledOut || strings.Contains(g[1], Invented) {
 			return g[1:]
@@ -56,8 +61,8 @@ func (v Variant) Next(rejectedFields []string) (next Variant, ok bool) {
 	return next, true
 }
 
-// guessesWithin returns the locations of the invented strings within fields, or of all if fields is
-// empty.
+// guessesWithin returns the locations of v's invented strings that lie within fields. If fields is
+// empty, it returns all of them.
 func (v Variant) guessesWithin(fields []string) []string {
 	var locations []string
 	replaceGuesses(v.draft, "spec", func(location string, g guess) any {

@@ -11,12 +11,13 @@ import (
 	"strings"
 )
 
-// loopbackAddress matches the address of a fake that the test has started, such as
-// "http://127.0.0.1:41873".
+// loopbackAddress matches an address such as "http://127.0.0.1:41873". In a spec, that usually
+// points to a fake of an external service that the test has started.
 var loopbackAddress = regexp.MustCompile(`\b127\.\d+\.\d+\.\d+|localhost|::1\b`)
 
-// A node is a position in the spec: the spec itself, a struct field, or an item of a list or map.
-// It combines what the CRD, the Go type and the sample say about that position.
+// A node is a position in a spec: the spec itself, a struct field, or an item of a list or map. It
+// brings together what is needed to vary that position: its schema in the CRD, its Go type, and its
+// value in the sample, the object that the test supplied.
 type node struct {
 	parent *node  // nil for the spec itself
 	key    string // the field's name or the item's key in the parent; empty in a list
@@ -30,7 +31,8 @@ type node struct {
 	required bool
 	// foreign is true if another project declares the field, as with the fields of a PodSpec.
 	foreign bool
-	// invented is true if the sample lacks the enclosing struct or list.
+	// invented is true if the sample lacks an enclosing struct or list, so that one had to be made up
+	// to reach this node.
 	invented bool
 }
 
@@ -81,7 +83,8 @@ func (n node) fieldNames() []string {
 	return slices.Sorted(maps.Keys(n.schema.Properties))
 }
 
-// field returns a field of the struct n. project is the result of projectOf.
+// field returns the node for the named field of the struct n. project is the import path prefix of
+// the operator's own packages, which determines whether the field is foreign.
 func (n node) field(name, project string) node {
 	goType, declaredIn := goField(n.goType, name)
 	return node{
