@@ -16,10 +16,10 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// malformedMessage matches the errors for an object that the API server rejects before or after
-// validation, with status 400 or 500 instead of 422. Only the message distinguishes them from
-// webhook denials and transient failures, which use the same codes but say nothing about the
-// object's validity.
+// malformedMessage recognizes a write that failed because the operator built a broken object. Most
+// broken objects fail validation with status 422, but some fail before or after validation with 400
+// or 500. Webhook denials and transient failures use those codes too, so only the message tells the
+// cases apart.
 var malformedMessage = regexp.MustCompile(
 	`cannot be handled as a ` + // a create or an update, for example with an empty quantity
 		`|unable to convert unstructured object` + // the same object in an apply
@@ -27,7 +27,8 @@ var malformedMessage = regexp.MustCompile(
 		`|duplicate nodePort`, // a Service
 )
 
-// malformedWrites records the writes that the API server rejected with a malformedMessage.
+// malformedWrites records the writes whose error matched malformedMessage, so that CheckSpecs can
+// report them as invalid children.
 type malformedWrites struct {
 	mu       sync.Mutex
 	lastSeen map[written.Rejection]time.Time

@@ -11,8 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// kindBehindMetadata looks up the real kind of a written object if the response is a
-// PartialObjectMetadata, because the audit event then names only the resource, such as secrets.
+// kindBehindMetadata returns the real kind of an object that the operator wrote through
+// PartialObjectMetadata. The response to that write does not show the kind, so it has to be looked
+// up from the event's resource, such as secrets.
 //
 // For other responses it usually returns the zero value. They already include their kind, and a
 // lookup can cost a request to the API server.

@@ -8,7 +8,8 @@ import (
 	"os"
 )
 
-// Marker is the name of a nonexistent Namespace. Requesting it leaves a mark in the audit log.
+// Marker is the name of a Namespace that does not exist. To flush the audit log, get that Namespace
+// and wait for the request's event, which arrives after all earlier ones.
 const Marker = "wherry-end-of-audit-log"
 
 // policy is a format string for the API server's audit policy. Its argument is the operator's

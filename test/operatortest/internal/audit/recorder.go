@@ -13,7 +13,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// A Recorder records the operator's writes for CheckRestart and CheckSpecs.
+// A Recorder turns the audit events of the operator's writes into entries of a written.Log, from
+// which CheckRestart and CheckSpecs learn what the operator changed.
 type Recorder struct {
 	writes    *written.Log
 	log       io.Writer

@@ -40,9 +40,9 @@ func (p *Project) isForCertificate(request Permission, install Install) bool {
 	return request.Name == install.CertificateSecret || isNamelessCreate
 }
 
-// certificateMarkers returns the missing RBAC markers for a request from package webhook/certs. It
-// includes the markers for renewing the certificate, because no test runs long enough to reveal
-// those.
+// certificateMarkers returns the RBAC markers to suggest when a request from package webhook/certs
+// was not allowed. It includes the markers for renewing the certificate, because no test runs long
+// enough to find out that they are missing.
 func (p *Project) certificateMarkers(request Permission, install Install) (entries []entry) {
 	if install.CertificateSecret != "" {
 		secret := Permission{Resource: "secrets", Namespace: OwnNamespace}
@@ -54,9 +54,10 @@ func (p *Project) certificateMarkers(request Permission, install Install) (entri
 		return append(entries, p.lacking(request, "", request.Verb)...)
 	}
 
-	// Put the permissions into CARole only if the project knows that role, and otherwise into the
-	// manager's role. The overlays from earlier releases do not handle CARole, so it would add a
-	// ClusterRole to an install that is meant to have only Roles.
+	// Decide which role the markers name. Use CARole only if the project already binds it or mentions
+	// it in its cert-manager overlay, and otherwise use the manager's role. Overlays from earlier
+	// releases do not handle CARole, so it would add a ClusterRole to an installation that is meant to
+	// have only Roles.
 	role := ""
 	if install.BindsCARole || bytes.Contains(p.text("config/cert-manager/[kK]ustomization*"), []byte(CARole)) {
 		role = CARole

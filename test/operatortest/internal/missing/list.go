@@ -55,7 +55,8 @@ type entry struct {
 	rule       Permission // what the marker grants; set only in the section markers
 }
 
-// A List is an immutable set of things that a project lacks. The zero value is an empty list.
+// A List is an immutable set of the RBAC permissions and scheme registrations that a project lacks.
+// Its String method formats them as advice for the user. The zero value is an empty list.
 type List struct {
 	entries map[entry]bool
 	layout  Layout // selects the headings
@@ -69,7 +70,7 @@ func listOf(entries ...entry) List {
 	return l
 }
 
-// For returns l with advice for a project of the given layout.
+// For returns a copy of l whose advice names the files and make targets of the given layout.
 func (l List) For(layout Layout) List { return List{l.entries, layout} }
 
 // IsEmpty reports whether nothing is missing.
@@ -89,8 +90,8 @@ func (l List) Without(other List) List {
 	})...).For(l.layout)
 }
 
-// hasWider reports whether e is a marker that is redundant, because a different marker in l grants
-// everything that e does.
+// hasWider reports whether e is an RBAC marker that need not be suggested, because a different
+// marker in l grants everything that e does.
 func (l List) hasWider(e entry) bool {
 	for other := range l.entries {
 		if e.section == markers && other.section == markers && other != e && other.rule.covers(e.rule) {

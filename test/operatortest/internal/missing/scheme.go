@@ -23,9 +23,9 @@ type Group struct {
 	imported bool   // cmd/main.go already imports the package
 }
 
-// Group works out how cmd/main.go can register the package at importPath by calling function. If
-// the package needs a new import, its name avoids those of the existing imports and of others, the
-// groups already known to be missing.
+// Group works out what cmd/main.go needs in order to register the package at importPath by calling
+// function. If the package is not imported yet, Group picks an import name that clashes neither
+// with the existing imports nor with others, the groups already found to be missing.
 //
 // The boolean result is false if cmd/main.go already makes that call.
 func (p *Project) Group(importPath, function string, others []Group) (Group, bool) {

@@ -16,8 +16,10 @@ const (
 	pollInterval = 10 * time.Millisecond
 )
 
-// NoteCounts records panics that appear in the process's metrics but not in its log. That happens
-// if the operator has no logger, logs to a file, or uses a format that we cannot read.
+// NoteCounts takes the panic counters from the process's metrics, and records any panics that its
+// log has not shown. A panic is missing from the log if the operator has no logger, logs to a file,
+// or uses a format that this package cannot parse. Because the log can lag behind the metrics,
+// NoteCounts may first wait up to lineDelay for it.
 func (p *Process) NoteCounts(counts metrics.Panics) {
 	for waited := time.Duration(0); waited < lineDelay && p.expectsLine(counts); waited += pollInterval {
 		time.Sleep(pollInterval)

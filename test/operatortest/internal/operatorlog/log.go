@@ -20,13 +20,14 @@ type Options struct {
 	Layout missing.Layout
 	Out    io.Writer // receives the log, without repeated failures of a health check
 
-	// Fail is called with each mistake that must end the run.
+	// Fail is called for each problem that must end the run, such as an outdated CRD.
 	Fail func(error)
 	// FailOnPanic makes a reconciler's panic end the run too.
 	FailOnPanic bool
 }
 
-// A Log holds the findings that outlast a restart of the operator. It is safe for concurrent use.
+// A Log collects the panics and the latest reconcile error from the operator's output, across
+// restarts. Call NewProcess for each start of the operator. A Log is safe for concurrent use.
 type Log struct {
 	options     Options
 	latestError atomic.Pointer[ReconcileError]

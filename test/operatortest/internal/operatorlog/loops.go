@@ -9,7 +9,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
-// A Loop is the library's report that an object is stuck in a reconcile loop.
+// A Loop is a log message in which Wherry reports that an object is being reconciled over and over,
+// with the reason and a suggested fix.
 type Loop struct {
 	Object, Reason, Remedy string
 }

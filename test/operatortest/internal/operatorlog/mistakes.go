@@ -14,8 +14,9 @@ import (
 )
 
 var (
-	// schemeError matches the error that follows testcontract.TypeNotInScheme. It lacks the import
-	// path, but is the only clue if the log level hides that message.
+	// schemeError matches the error for a type that the scheme lacks. Normally the operator first logs
+	// testcontract.TypeNotInScheme, which includes the type's import path. If the log level hides that
+	// message, this error is the only clue.
 	schemeError = regexp.MustCompile(`no kind is registered for the type (\w+\.\w+)`)
 
 	// unknownField matches the API server's warning that it has dropped a field, and the
@@ -24,8 +25,8 @@ var (
 	unknownField = regexp.MustCompile(`unknown field \\*"(?:spec|status)[^" ]*\.(\w+)\\*"|\.(\w+): field not declared in schema`)
 )
 
-// Incomplete returns a context that is canceled as soon as the scheme turns out to lack a type. That
-// is the signal to rebuild and restart the operator.
+// Incomplete returns a context that is canceled as soon as the process logs that its scheme lacks a
+// type. The caller should then rebuild the operator with that type and restart it.
 func (p *Process) Incomplete() context.Context { return p.incomplete }
 
 // LacksType reports whether the process has logged that its scheme lacks a type.
@@ -68,8 +69,9 @@ func (p *Process) addType(t missing.Type) {
 	p.markIncomplete()
 }
 
-// checkField fails the run if a field that is unknown to the API server is in the project's API
-// types but not in its CRDs, which means that the CRDs are out of date.
+// checkField is called when the API server reports that the operator wrote an unknown field. If the
+// field is in the project's Go types but not in its CRDs, the CRDs are out of date, and checkField
+// fails the run.
 func (p *Process) checkField(name string) {
 	options := p.log.options
 	if !p.checkedFields[name] && missing.Read(options.Dir).CRDsLack(name) {

@@ -20,10 +20,10 @@ const clusterRoles = "clusterroles"
 // RBAC lets a user bind a role if the user either holds all of its permissions, or has the bind
 // verb for it.
 //
-// The bind verb is the right advice only for a foreign ClusterRole, which is one that the operator
-// has not written itself, such as edit. The names of other roles often derive from a test's
-// objects, so a marker cannot name them. And an operator that writes a role has to hold its
-// permissions anyway.
+// The bind verb is the right advice only for a foreign ClusterRole, meaning one that the operator
+// did not write itself, such as edit. It does not suit other roles, because their names often
+// derive from a test's objects and so cannot go into an RBAC marker. Besides, an operator that
+// writes a role must hold its permissions anyway.
 //
 // All access is guarded by authorizer.mu.
 type bindings struct {

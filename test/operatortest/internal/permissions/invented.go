@@ -13,8 +13,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// ExcuseNames declares that the test puts made-up names containing marker into specs. Missing then
-// omits permissions that the operator lacks only because of those names.
+// ExcuseNames tells the Checker that the test makes up names for the specs that it tries, and that
+// those names contain marker. Missing then omits the permissions that the operator lacks only
+// because of a made-up name.
 //
 // For example, a role may allow patching only the ConfigMap "standard". If a spec names the
 // ConfigMap "invented", the API server forbids the request, but the role is still correct.
@@ -37,8 +38,8 @@ func (c *Checker) isExcusedByName(p missing.Permission) bool {
 		}
 	}
 
-	// A made-up object name is an excuse only if a role allows the request for other names.
-	// Otherwise the operator would lack the permission for a real name too.
+	// For a made-up object name, omit the permission only if some role allows the same request for
+	// other names. Otherwise the operator would lack it for a real name too.
 	return strings.Contains(p.Name, *marker) && c.allowsForListedNames(p)
 }
 

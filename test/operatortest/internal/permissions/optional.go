@@ -20,16 +20,20 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// isOptionalList reports whether attrs describe a list request that its sender can do without.
-// Package keep uses one to read an owner before it prunes data.
+// isOptionalList reports whether attrs describe a list request that is allowed to fail, which its
+// sender signals with a special label in the selector. Package keep sends one to read an owner
+// before it prunes data.
 func isOptionalList(attrs *authorizationv1.ResourceAttributes) bool {
 	isMark := func(r metav1.LabelSelectorRequirement) bool { return r.Key == reads.OptionalLabel }
 	return attrs.LabelSelector != nil && slices.ContainsFunc(attrs.LabelSelector.Requirements, isMark)
 }
 
-// optionalRequests returns the requests that package keep sends along with the write in e, but can
-// do without. Only that write's audit event identifies them, because to the authorizer they look
-// like the reconciler's own requests. The event can arrive before or after them.
+// optionalRequests returns the permissions for the extra requests that package keep sends before or
+// after the write in e. keep works even if those requests are forbidden, so they should not be
+// reported as missing permissions.
+//
+// To the authorizer, they look just like the reconciler's own requests. They can only be inferred
+// from the audit event of the write, which may arrive before or after them.
 func optionalRequests(e audit.Event, mapper meta.RESTMapper) []missing.Permission {
 	var optional []missing.Permission
 	ref := e.ObjectRef
@@ -52,9 +56,9 @@ func optionalRequests(e audit.Event, mapper meta.RESTMapper) []missing.Permissio
 	return optional
 }
 
-// getBeforeStatefulSet returns the get of the owner that keep attempted before the write in e, if
-// any. keep checks that the owner still exists before it creates a StatefulSet that uses the
-// Replace rule and whose PVCs are deleted with it.
+// getBeforeStatefulSet returns the permission to get the owner, if keep tried to read the owner
+// before the write in e. keep does that to check that the owner still exists before it creates a
+// StatefulSet that uses the Replace rule and whose PVCs are deleted with it.
 func getBeforeStatefulSet(e audit.Event, mapper meta.RESTMapper) (get missing.Permission, found bool) {
 	ownsPVCs := e.ObjectRef.Resource == "statefulsets" && bytes.Contains(e.RequestObject, []byte(`"whenDeleted":"Delete"`))
 	if !ownsPVCs {

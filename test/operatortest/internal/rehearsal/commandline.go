@@ -35,8 +35,9 @@ func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err
 	}), env, nil
 }
 
-// migratedCommandLine returns the arguments and the additional variables of a migrated operator.
-// kubeconfig is the file for the test's cluster.
+// migratedCommandLine is localCommandLine for a project that was migrated from kubebuilder. Its
+// program may lack the usual flags, so the addresses are passed in environment variables for
+// package testbuild. kubeconfig is the path of the kubeconfig for the test's cluster.
 func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, err error) {
 	args, containerEnv := r.container.CommandLine(r.certDir(), r.options.Log)
 
@@ -55,9 +56,10 @@ func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, 
 	return args, env, errors.Join(portErr, homeErr)
 }
 
-// hideOtherClusters returns variables that replace the user's home directory with one that holds
-// the test's kubeconfig in the usual place. This protects clients that an operator creates outside
-// its manager, which package testbuild cannot reach.
+// hideOtherClusters keeps the operator away from the user's real clusters. It returns variables
+// that point the home directory at a temporary one, whose .kube/config is the test's kubeconfig.
+// This matters for clients that the operator creates outside its manager, which package testbuild
+// cannot check.
 func (r *Rehearsal) hideOtherClusters(kubeconfig string) ([]string, error) {
 	home := filepath.Join(r.tempDir, "home")
 	if err := os.MkdirAll(filepath.Join(home, ".kube"), 0o700); err != nil {

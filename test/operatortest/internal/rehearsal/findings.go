@@ -23,10 +23,12 @@ func (r *Rehearsal) Missing() missing.List {
 	return groups.With(r.adviceFor(r.permissions.Missing())).For(r.Layout())
 }
 
-// ExcuseNames calls [permissions.Checker.ExcuseNames].
+// ExcuseNames stops Missing from reporting permissions that the operator lacks only for made-up
+// names, which contain marker. See [permissions.Checker.ExcuseNames].
 func (r *Rehearsal) ExcuseNames(marker string) { r.permissions.ExcuseNames(marker) }
 
-// CheckOwners brings the result of OwnerWarning up to date. Stop also calls it.
+// CheckOwners checks whether the operator may update the finalizers of the objects that it names in
+// owner references. OwnerWarning returns the result. Stop also calls CheckOwners.
 func (r *Rehearsal) CheckOwners(ctx context.Context) { r.permissions.CheckOwners(ctx, r.admin) }
 
 // OwnerHeading is the line to print above the list from OwnerWarning.
@@ -43,21 +45,23 @@ func (r *Rehearsal) adviceFor(lacked []missing.Permission) missing.List {
 	return missing.Read(r.project.Dir).Permissions(lacked, r.project.Summary())
 }
 
-// PathWarnings calls [project.Project.PathWarnings].
+// PathWarnings returns warnings about printer columns and scale paths that refer to no field. See
+// [project.Project.PathWarnings].
 func (r *Rehearsal) PathWarnings() string { return r.project.PathWarnings() }
 
-// MalformedWrites calls [audit.Recorder.MalformedWrites].
+// MalformedWrites returns the operator's writes that the API server rejected as malformed. See
+// [audit.Recorder.MalformedWrites].
 func (r *Rehearsal) MalformedWrites() map[written.Rejection]time.Time {
 	return r.recorder.MalformedWrites()
 }
 
-// LatestPanic calls [operatorlog.Log.LatestPanic].
+// LatestPanic returns the latest panic in a reconciler or an admission webhook, or nil.
 func (r *Rehearsal) LatestPanic() *operatorlog.Panic { return r.log.LatestPanic() }
 
-// PanicWarnings calls [operatorlog.Log.PanicWarnings].
+// PanicWarnings returns a line for each place outside a reconciler where the operator panicked.
 func (r *Rehearsal) PanicWarnings() string { return r.log.PanicWarnings() }
 
-// FailuresOf calls [operatorlog.Process.FailuresOf] for the current process.
+// FailuresOf returns the reconcile errors that the current process has logged for an object.
 func (r *Rehearsal) FailuresOf(kind string, name types.NamespacedName) operatorlog.Failures {
 	return r.output.Load().FailuresOf(kind, name)
 }
@@ -73,7 +77,7 @@ func (r *Rehearsal) LikelyCauses() string {
 	return strings.TrimSpace(text)
 }
 
-// Loops calls [operatorlog.Process.Loops] for the current process.
+// Loops returns the reconcile loops that the current process has logged, oldest first.
 func (r *Rehearsal) Loops() []operatorlog.Loop {
 	return r.output.Load().Loops()
 }
