@@ -15,21 +15,23 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 )
 
-// DeleteAllOf is the only write that changes many objects. If it succeeds, the response lists them
-// as they were before the deletion, and we record one fact per object for later reads to agree
-// with. If it fails, it may still have deleted some, so we record a single fact that puts all of
-// them in doubt.
+// This file makes reads reflect a DeleteAllOf, the only write that changes many objects. As for any
+// write, we record facts: statements about the API server that later reads must agree with (see
+// writes.go).
 //
-// A fact is a statement about the API server (see writes.go). Here it makes one of three claims:
+// If the request succeeds, its response lists the objects as they were before the deletion, and we
+// record one fact for each. If it fails, it may still have deleted some objects, so we record a
+// single fact that covers all of them. The Claim field says what a fact asserts:
 //
 //   - Deleting: the object has changed since the listed version, and is now gone or terminating.
 //   - Written: the store must show exactly the fact's object, or none if the fact has none.
 //   - Unknown: any selected object may have changed.
 //
-// A fact is also marked Unclear if even an up-to-date store may disagree with it. A List then
-// checks it with the API server, instead of only waiting for the watch.
+// A fact is also marked Unclear if even an up-to-date store may disagree with it, for example
+// because another client has recreated a deleted object. A List then checks with the API server,
+// instead of only waiting for the watch.
 
-// recordDeleteAllOf records the facts about a DeleteAllOf.
+// recordDeleteAllOf records what a finished DeleteAllOf did, or may have done.
 func (w *ownWrite) recordDeleteAllOf() {
 	objects, ok := w.deletedObjects()
 	if !ok {
@@ -41,7 +43,8 @@ func (w *ownWrite) recordDeleteAllOf() {
 	}
 }
 
-// deletedObjects returns the objects in the response. ok is false if the response is not a list.
+// deletedObjects returns the objects that the response lists. ok is false if the request failed or
+// the response is not a list.
 func (w *ownWrite) deletedObjects() (objects []metav1.PartialObjectMetadata, ok bool) {
 	if w.outcome.Err != nil {
 		return nil, false
@@ -54,7 +57,7 @@ func (w *ownWrite) deletedObjects() (objects []metav1.PartialObjectMetadata, ok 
 	return response.Items, strings.HasSuffix(response.Kind, "List")
 }
 
-// recordDeletionOf records the fact about one object of the response.
+// recordDeletionOf records that obj, an item of the response, is now gone or terminating.
 func (w *ownWrite) recordDeletionOf(obj *metav1.PartialObjectMetadata) {
 	selection := ownwrites.One(obj.Namespace, obj.Name)
 	if w.visibility(obj) == listwatch.Hidden {
@@ -89,9 +92,9 @@ func waitsOnlyForFinalizers(obj *metav1.PartialObjectMetadata) bool {
 func (w *ownWrite) unknownDeletions() *ownwrites.Fact {
 	selection := ownwrites.Selection{Namespace: w.request.Namespace}
 
-	// Narrow the fact to the request's label selector so that it is cheap to check, because a rejected
-	// request may recur on every reconcile. The price is that the fact misses an object that another
-	// client has only just given those labels.
+	// Limit the fact to the request's label selector where possible, which makes it cheaper for reads
+	// to check. That matters because a rejected request may be repeated on every reconcile. The price
+	// is that we overlook an object that another client has only just given those labels.
 	if w.mayNarrowByLabels() {
 		selection.Labels = ownwrites.ValidLabels(w.request.List.LabelSelector)
 	}

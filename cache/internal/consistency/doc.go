@@ -5,9 +5,10 @@
 // cache's machinery, and chooses between an informer's store, which may lag, and the API server.
 //
 // An own write is a write by one of the cache's own clients. A live read is a read that is sent to
-// the API server. Both are remembered as facts until the store reflects them. Package ownwrites
-// keeps the facts and decides whether a state is new enough. This package does the waiting, and
-// decides which requests to send.
+// the API server. Either can reveal a state that the store has not reached yet, so each response is
+// remembered, as an ownwrites.Fact, until the store catches up. Package ownwrites holds the facts
+// and decides whether a state is new enough. This package does the waiting, and decides which
+// requests to send.
 //
 // The contract:
 //
@@ -17,10 +18,10 @@
 //     earlier writes by other clients, with the exceptions that it documents.
 //   - Read returns objects as they were at a single moment. It never mixes written objects with
 //     those of the store.
-//   - Read first waits for the watch event of a write. Then it requests as little as it can from
-//     the server, within rate limits for each reader. It skips the wait if the watch is known to
-//     lag, or if the write may produce no event. A read that no write affects neither waits nor
-//     sends a request.
+//   - If the store lacks a write, Read first waits briefly for its watch event. Then it requests as
+//     little as it can from the server, within rate limits for each reader. It skips the wait if
+//     the watch is known to lag, or if the write may produce no event. A read that no write affects
+//     neither waits nor sends a request.
 //   - The results are stored objects, which must not be modified.
 //   - The owner of a reader runs [Reader.Run], and calls [Reader.OnEvent] and [Reader.OnRestore].
 //   - All methods are safe for concurrent use.

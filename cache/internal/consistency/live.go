@@ -17,21 +17,25 @@ import (
 )
 
 const (
-	// The live lists of an informer may transfer a burst of liveBurst objects, and liveRate objects
-	// per second on average. Each request is charged requestCost extra objects, because the server
-	// may have to scan all objects to answer it.
+	// These constants set the rate limit for an informer's live lists, which are the Lists that it
+	// sends to the API server because its store is behind. The limit counts objects: liveRate per
+	// second on average, with bursts of liveBurst. Each request counts as requestCost extra objects,
+	// because the server may have to scan all objects to answer it.
 	liveRate    = 100
 	liveBurst   = 1000
 	requestCost = 5
 
-	// The pause after a download is chosen to maintain liveRate, but clamped to these bounds.
+	// After a large list, the next one has to wait long enough to maintain liveRate. The pause is
+	// clamped to these bounds.
 	minDownloadPause = time.Second
 	maxDownloadPause = time.Minute
 )
 
-// liveLimits keeps the live lists of one informer from overloading an API server that is already
-// slow. Small lists (see maxSmallList) draw on a budget of objects. Large lists, called downloads,
-// run one at a time with a pause between them.
+// liveLimits throttles the live lists of one informer. A lagging watch can mean that the API server
+// is already slow, and sending it every List would overload it.
+//
+// Small lists (see maxSmallList) draw on a budget of objects. Large lists, called downloads, run
+// one at a time with a pause between them.
 type liveLimits struct {
 	budget   *rate.Limiter
 	received atomic.Int64 // total number of objects that live lists have returned
@@ -88,8 +92,8 @@ func (l *liveLimits) waitToDownload(ctx context.Context) (release func(), err er
 	}, nil
 }
 
-// readLive reads a selection from the API server. It records the result as a fact, so that no later
-// read returns an older state.
+// readLive reads the objects in s from the API server. It records the result in r.writes, so that
+// no later read returns an older state, and returns that record.
 func (r *Reader) readLive(ctx context.Context, s ownwrites.Selection) (*ownwrites.Fact, error) {
 	pending, objects := r.writes.Pending(s), map[string]ownwrites.Object{}
 	if s.Key() == "" { // reads of a single object are not charged

@@ -15,7 +15,12 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// A consistentRead is a Get or List that must reflect every own write that ended before it began.
+// A consistentRead is a Get or List in progress. It must reflect every write that the cache's own
+// clients finished before it began.
+//
+// Those writes, and the results of earlier reads from the API server (live reads), are described by
+// facts such as "object a existed at resourceVersion 100". The read tries the store and recent live
+// reads, and accepts the first result that agrees with its facts.
 type consistentRead struct {
 	reader    *Reader
 	query     *store.Query        // nil for a Get
@@ -30,16 +35,18 @@ type readResult struct {
 	found []store.Item
 	err   error
 
-	// behind holds facts that the data does not reflect yet. If there are any, the attempt has no
-	// result, and found and err are unset.
+	// behind holds the facts that made the attempt fail, because the data is too old to reflect them.
+	// If there are any, found and err are unset.
 	behind []*ownwrites.Fact
 }
 
 func (r readResult) done() bool { return len(r.behind) == 0 }
 
-// wait retries the read on each watch event while fallBack asks the API server in the background,
-// and returns whichever result comes first. changed signals the first retry, and behind holds the
-// facts that blocked the caller's attempt.
+// wait finishes a read whose first attempt found the store too old. It retries on each watch event
+// while fallBack asks the API server in the background, and returns whichever result comes first.
+//
+// changed is closed when the first retry is due, and behind holds the facts that blocked the first
+// attempt.
 func (r *consistentRead) wait(ctx context.Context, changed <-chan struct{}, behind []*ownwrites.Fact) readResult {
 	var fallback sync.WaitGroup
 	defer fallback.Wait()
@@ -88,7 +95,8 @@ func (r *consistentRead) try() readResult {
 	return result
 }
 
-// tryIn is like findIn, but returns the objects only if they agree with the pending facts.
+// tryIn performs the read on a snapshot, and checks the result against the pending facts. If the
+// snapshot is too old, it returns the facts that block the read instead of any objects.
 func (r *consistentRead) tryIn(s snapshot) readResult {
 	check := r.pending.Check(s)
 
@@ -128,8 +136,8 @@ func objectsByKey(items []store.Item) map[string]metav1.Object {
 	return objects
 }
 
-// maySelect reports whether the List may return obj, which comes from a write or from a live read.
-// If too little is known about obj to rule that out, maySelect returns true.
+// maySelect reports whether obj, which comes from a write or a live read, could be part of the
+// List's result. If it can't, the List need not wait for it. When in doubt, maySelect returns true.
 func (r *consistentRead) maySelect(key string, obj ownwrites.Object) bool {
 	stored, _ := obj.(metav1.Object)
 	if written, ok := obj.(*writtenObject); ok {

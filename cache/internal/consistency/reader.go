@@ -22,8 +22,10 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// A Reader reads the objects of one source. It makes sure that the results reflect the writes by
-// the cache's own clients (own writes), even while the source's store lags behind them.
+// A Reader serves the reads of one informer, with read-your-writes consistency. The informer's
+// store lags behind the API server, so it may not yet show a write by one of the cache's own
+// clients (an own write). The Reader remembers these writes, and a read that one of them affects
+// waits for the watch or asks the API server (a live read).
 type Reader struct {
 	gvk    schema.GroupVersionKind
 	scope  *listwatch.Scope
@@ -69,7 +71,8 @@ type Request struct {
 	Query *store.Query
 }
 
-// newRead returns the read for req, without its pending facts.
+// newRead prepares a consistentRead for req. The caller sets its pending field if the read has to
+// reflect own writes.
 func (r *Reader) newRead(req Request) *consistentRead {
 	if req.Query == nil {
 		return &consistentRead{reader: r, selection: ownwrites.One(req.Key.Namespace, req.Key.Name)}
@@ -116,8 +119,9 @@ func (r *Reader) ReadServer(ctx context.Context, req Request) ([]store.Item, err
 	return nil, fmt.Errorf("read %s from the API server: %w", r.gvk, err)
 }
 
-// Current returns the stored object with the given key, or nil if there is any doubt that the
-// server has the same object. It does not wait.
+// Current returns the stored object with the given key, for a client that must decide whether it
+// can skip a write. It returns nil if there is any sign that the server has a different object. It
+// does not wait.
 func (r *Reader) Current(key types.NamespacedName) any {
 	if !r.source.Status().Current || r.IsLate() {
 		return nil
@@ -131,25 +135,28 @@ func (r *Reader) Current(key types.NamespacedName) any {
 	return nil
 }
 
-// Unconfirmed returns the number of own writes that the store may lack. It is a single atomic load.
+// Unconfirmed returns the number of own writes and live reads that the store may not reflect yet.
+// It is a single atomic load, so it is cheap enough to call for every read.
 func (r *Reader) Unconfirmed() int { return r.writes.Len() }
 
 // WroteSinceRefusal reports whether the server has accepted an own write since it last forbade a
 // live read.
 func (r *Reader) WroteSinceRefusal() bool { return r.writeCount.Load() != r.writeCountAtRefusal.Load() }
 
-// OnEvent must be called for each event after the store has applied it.
+// OnEvent tells the reader about a watch event, which may confirm an own write and wake the reads
+// that wait for it. It must be called for each event, after the store has applied it.
 func (r *Reader) OnEvent(obj any) {
 	r.lateSince.Store(0)
 
-	// Skip the ledger and its lock if there is no write to confirm and nobody to wake.
+	// Avoid taking the lock of r.writes if there is no write to confirm and nobody to wake.
 	if r.writes.Len() > 0 || r.signalsEvents.Load() {
 		key, _ := toolscache.DeletionHandlingMetaNamespaceKeyFunc(obj)
 		r.writes.ObserveEvent(key, store.VersionOf(obj))
 	}
 }
 
-// markLate records that a read has given up waiting for the watch. The next event clears the mark.
+// markLate records that a read has given up waiting for the watch. Until the next event arrives,
+// later reads skip that initial wait.
 func (r *Reader) markLate() { r.lateSince.CompareAndSwap(0, time.Now().UnixNano()) }
 
 func (r *Reader) isMarkedLate() bool { return r.lateSince.Load() != 0 }
@@ -170,7 +177,8 @@ func (r *Reader) stored(key string) metav1.Object {
 	return m
 }
 
-// selectionOf returns the part of a query that the API server can apply.
+// selectionOf returns the part of a query that the API server can evaluate. That excludes the label
+// selector if the cache's transform changes labels, because the server sees the original ones.
 func (r *Reader) selectionOf(q *store.Query) ownwrites.Selection {
 	s := q.Selection(r.spansNamespaces)
 	if r.source.Status().ChangesLabels {

@@ -10,14 +10,16 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// A snapshot is a state of the server from which a read can take its objects.
+// A snapshot is a set of objects from which a read can be answered: either the informer's store, or
+// the response to a recent request. The interface lets the same code read from both.
 type snapshot interface {
 	ownwrites.Snapshot
 	// Find returns the objects that a List selects.
 	Find(*store.Query) ([]store.Item, error)
 }
 
-// A storeSnapshot is the informer's store, which keeps changing.
+// A storeSnapshot reads from the informer's store. Despite its name, it keeps changing as events
+// arrive.
 type storeSnapshot struct{ reader *Reader }
 
 func (s storeSnapshot) Version() string              { return s.reader.source.Version() }
@@ -27,7 +29,8 @@ func (s storeSnapshot) Find(query *store.Query) ([]store.Item, error) {
 	return s.reader.store.Find(query)
 }
 
-// A liveSnapshot is the result of a live read.
+// A liveSnapshot reads from the response to a live read, meaning one that was sent to the API
+// server.
 type liveSnapshot struct {
 	result *ownwrites.Fact
 	store  *store.Store // provides the index functions for a List by fields

@@ -12,8 +12,13 @@ import (
 	"github.com/wherry-dev/wherry/cache/packed"
 )
 
-// Events lets the index functions and handlers of a watch event share one decoded object. It keeps
-// the object from its first use until all handlers have seen it, or until Sweep gives up on them.
+// Events lets the index functions and handlers of a watch event share one decoded object, instead
+// of each decoding the packed (still encoded) object again.
+//
+// The informer calls Expect when an event arrives. Index functions and handlers then call Decode,
+// and Handled is called as each handler finishes. The decoded object is released after the last
+// handler, or when Sweep finds that it has been held for too long.
+//
 // The zero value is ready to use.
 type Events struct {
 	mu       sync.Mutex
@@ -25,7 +30,7 @@ type Events struct {
 	latest map[toolscache.ObjectName]*packed.Object
 }
 
-// pending is an object that handlers have yet to see.
+// pending tracks an object that some handlers have yet to receive.
 type pending struct {
 	decoded runtime.Object // nil until it is needed
 	calls   int            // number of handler calls still to come
@@ -62,7 +67,8 @@ func (e *Events) Expect(o *packed.Object) {
 	e.latest[toolscache.MetaObjectToName(o)] = o
 }
 
-// Latest returns the version of o that was last passed to Expect, or nil if that has been released.
+// Latest returns the most recently expected object with o's namespace and name, or nil if there is
+// none or it has been released.
 func (e *Events) Latest(o *packed.Object) *packed.Object {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -13,14 +13,16 @@ import (
 	"github.com/wherry-dev/wherry/cache/packed"
 )
 
-// Two ways of listing cost far more with packed objects than with decoded ones:
+// Packed objects are stored in encoded form, and normally decoded for each read. Two ways of
+// listing make that far more expensive than copying decoded objects:
 //
 //   - A List of objects that are mostly text, such as large ConfigMaps. Decoding allocates every
 //     string, whereas a deep copy shares them.
 //   - A search by a client-go lister, which needs all objects decoded to match their labels.
 //
 // To avoid that cost, Reads keeps an object decoded if it is listed in one of these ways twice
-// between two sweeps. It releases the object when the listing stops, even if Gets continue.
+// between two calls of Sweep, its periodic cleanup. It releases the object when the listing stops,
+// even if Gets continue.
 
 // minTextSize is the size at which decoding an object's text starts to cost much more than a copy.
 const minTextSize = 4 << 10
@@ -28,8 +30,11 @@ const minTextSize = 4 << 10
 // notCharged is the cost of an object that is kept for a lister, to which no budget applies.
 const notCharged = 0
 
-// A List retains the text that one List call returns. Together, all Lists retain no more than the
-// largest of them has returned, since the program has already needed that much memory.
+// A List tracks the text-heavy objects that one List call returns, and keeps those that are listed
+// repeatedly in decoded form.
+//
+// To bound memory, all Lists together keep no more text than the largest of them has returned. The
+// program has already shown that it can afford that much.
 //
 // A List is not safe for concurrent use.
 type List struct {
@@ -40,7 +45,8 @@ type List struct {
 // NewList returns the List for one call.
 func (r *Reads) NewList() List { return List{reads: r} }
 
-// Add records that the call returns item for o. It may keep a copy of item, which shares its strings.
+// Add records that the List call returns item, the decoded form of o. If o is worth keeping, Add
+// stores a deep copy of item, which is cheap because it shares item's strings.
 func (l *List) Add(o *packed.Object, item runtime.Object) {
 	if !isMostlyText(o, item) {
 		return
@@ -59,8 +65,9 @@ func (l *List) Add(o *packed.Object, item runtime.Object) {
 	}
 }
 
-// ToSearch returns the decoded form of o for a lister's search. Callers share the result, and no
-// budget applies. If o is not worth keeping, it returns nil and the caller must decode o itself.
+// ToSearch returns the decoded form of o, so that a client-go lister can match its labels. Callers
+// share the result, which doesn't count against any memory budget. If o is not worth keeping,
+// ToSearch returns nil, and the caller must decode o itself.
 func (r *Reads) ToSearch(o *packed.Object) runtime.Object {
 	kept, worthKeeping := r.noteSearched(o)
 	if kept != nil {
@@ -107,7 +114,8 @@ func (r *Reads) noteSearched(o *packed.Object) (kept runtime.Object, worthKeepin
 	return before.decoded, r.mayKeepListed(before, notCharged)
 }
 
-// markListed marks o as listed and returns its previous state. The caller must hold mu.
+// markListed records that o has been listed since the last sweep, and returns its usage from before
+// this call. The caller must hold mu.
 func (r *Reads) markListed(o *packed.Object) (before use) {
 	before = r.objects[o]
 	if !before.listed {

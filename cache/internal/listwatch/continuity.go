@@ -19,9 +19,12 @@ const (
 	maxWatchGap = 2 * time.Second
 )
 
-// continuity tracks whether the store still follows the server without interruption. An open watch
-// does not prove that: a server that was restored from a backup accepts a watch from a
-// resourceVersion that it has not reached, and then sends nothing.
+// continuity helps to decide whether the store can be trusted to be up to date. An open watch does
+// not prove that: a server that was restored from a backup accepts a watch from a resourceVersion
+// that it has not reached, and then sends nothing.
+//
+// continuity therefore tracks two things: when the server last sent something, and whether there
+// was a gap between watches, during which a restore could have happened.
 type continuity struct {
 	mu sync.Mutex
 
@@ -59,15 +62,15 @@ func (c *continuity) untilNextList() context.Context {
 	return c.listCtx
 }
 
-// opened is called for a new watch, which the server will end after timeout. It reports whether the
-// watch directly follows a list, or a watch that ran until its timeout. Anything else is an
-// interruption.
+// opened records the start of a watch that the server will end after timeout. It reports whether
+// the watch began without a gap, meaning right after a list, or right when the previous watch was
+// due to time out. Anything else counts as an interruption.
 func (c *continuity) opened(timeout time.Duration) (direct bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// The end of the previous watch cleared lastActivity, so any value must come from a list, which
-	// counts only if it has just finished.
+	// The end of the previous watch cleared lastActivity, so if it is set, a list has completed since.
+	// Ignore that list unless it has only just finished.
 	if time.Since(c.lastActivity) > maxWatchGap {
 		c.lastActivity = time.Time{}
 	}

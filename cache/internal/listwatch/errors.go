@@ -21,7 +21,7 @@ var (
 	errWaitedTooLong = errors.New("timed out waiting for the informer's initial list")
 )
 
-// transformError is the error of a user's transform that failed or returned no object.
+// A transformError reports that the user's transform failed or returned no object.
 type transformError struct{ error }
 
 func (e transformError) Unwrap() error { return e.error }
@@ -46,9 +46,12 @@ func IsRefusal(err error) bool {
 	}
 }
 
-// TimeoutError returns the error for a wait that ended because ctx is done or its own time limit
-// was reached. apierrors.IsTimeout is true for it, and errors.Is finds the context's error. reasons
-// explain why the informer is not up to date; nil and duplicate reasons are left out.
+// TimeoutError returns the error for a caller that has given up waiting for the cache, because ctx
+// is done or a time limit was reached. apierrors.IsTimeout is true for the error, and errors.Is
+// finds the context's error in it.
+//
+// reasons explain why the informer is not up to date, and are wrapped too. Nil and duplicate
+// reasons are left out.
 func TimeoutError(ctx context.Context, gvk schema.GroupVersionKind, reasons ...error) error {
 	err := fmt.Errorf("%w: %w",
 		apierrors.NewTimeoutError("stopped waiting for the cache of "+gvk.String(), 0),

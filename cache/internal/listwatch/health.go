@@ -41,9 +41,9 @@ func (h *health) succeeded() {
 	h.err, h.loggedText = nil, ""
 }
 
-// reflectorFailed records an error of the reflector, and passes it to the user's handler or else
-// logs it. It replaces client-go's default handler, whose rate limit would make all informers of
-// the process delay each other.
+// reflectorFailed records an error reported by client-go's reflector. It passes the error to the
+// user's handler if there is one, and otherwise logs it. We avoid client-go's default handler,
+// because its rate limit would make all informers of the process delay each other.
 func (h *health) reflectorFailed(ctx context.Context, reflector *toolscache.Reflector, err error) {
 	if h.handler == nil || ctx.Err() != nil {
 		h.failed(ctx, err)

@@ -29,10 +29,12 @@ const (
 	maxLiveWait = 30 * time.Second
 )
 
-// List reads a selection from the API server (a live read), and returns the resourceVersion of the
-// response. It adds the results to objects, in the form in which the store would hold them.
-// seenVersion is the newest version that the process knows, and serves to detect a restore from a
-// backup.
+// List performs a live read: it fetches the selected objects from the API server, bypassing the
+// store. It adds them to objects, in the form in which the store would hold them, and returns the
+// resourceVersion of the response.
+//
+// seenVersion is the newest version that the process has seen. An older response can reveal that
+// the server was restored from a backup.
 //
 // List sends a list request even for a single object. Unlike a get, a list applies the scope's
 // selectors, and its response has a version even if the object does not exist.
@@ -99,12 +101,13 @@ func (s *Source) readPage(
 	return list.ListMeta, nil
 }
 
-// Decoder returns a function that lazily decodes body, the response to a write, into the form in
-// which the store would hold it. Decoder returns nil if the response has an API version, form or
-// encoding that does not suit this source.
+// Decoder returns a function that decodes body, the response to a write, into the form in which the
+// store would hold the object. A List calls that function to find out whether the written object
+// affects its result. Decoding is deferred because often no List needs it.
 //
-// The function returns nil if decoding fails. The informer reports that error when it receives the
-// object's event.
+// Decoder returns nil if the response has an API version, form or encoding that does not suit this
+// source. The function itself returns nil if decoding fails; the informer reports that error when
+// it receives the object's event.
 func (s *Source) Decoder(gvk schema.GroupVersionKind, form apiutil.Form, contentType string, body []byte) func() metav1.Object {
 	readableProtobuf := strings.HasPrefix(contentType, runtime.ContentTypeProtobuf) && !s.onlyJSON
 	readable := readableProtobuf || strings.HasPrefix(contentType, runtime.ContentTypeJSON)

@@ -53,7 +53,7 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	wantsLatest := opts.ResourceVersion == latestState
 	isFirstPage := opts.Continue == ""
 
-	// After a restore, admit fails for every request that does not start over.
+	// After a restore from a backup, reject every request until the reflector starts over.
 	startsOver := wantsLatest && isFirstPage
 	if _, err := s.restore.admit(startsOver); err != nil {
 		return nil, err
@@ -82,10 +82,10 @@ func (s *Source) versionToList(requested string) string {
 		return latestState // the server's cache may lack this process's own writes
 	}
 
-	// If the reflector requests the version of its previous list, ask for the latest state instead. An
-	// older API server reads the latest state from etcd, but serves a specific version from its watch
-	// cache. etcd's version advances with writes to any kind, and the watch cache's only with writes
-	// to this kind, so the server might wait in vain for its cache to reach that version.
+	// If the reflector requests the version of its previous list, ask for the latest state instead,
+	// because the request might otherwise time out. An older API server takes the latest version from
+	// etcd, where it advances with writes to any kind. But it serves a specific version from its watch
+	// cache, which advances only with writes to this kind, and so may never get there.
 	if previous := s.latestListed.Load(); previous != nil && *previous == requested {
 		return latestState
 	}

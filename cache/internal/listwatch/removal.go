@@ -10,7 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// The API server answers a list or watch with NotFound in two cases, which look the same:
+// This file decides what an informer does when its kind disappears from the API server. A list or
+// watch fails with NotFound in two cases, which look the same:
 //
 //   - The kind's CRD was deleted, and its objects with it.
 //   - The CRD has stopped serving this API version, and its objects still exist.
@@ -41,7 +42,8 @@ func (s *Source) meansKindRemoved(err error) bool {
 		return false
 	}
 
-	// Other handlers can't be misled if the objects are already gone, as when a CRD is deleted.
+	// A TrackReads handler expects the kind to disappear. Any other handlers can't be misled by delete
+	// events if the store is already empty, as it is after a CRD was deleted.
 	return s.otherHandlers.Load() == 0 || s.isStoreEmpty()
 }
 

@@ -19,9 +19,12 @@ var errRestored = apierrors.NewResourceExpired("the API server's resourceVersion
 // The reflector cannot detect a restore by itself, because the server accepts a watch from a
 // resourceVersion that it has not reached, and simply sends nothing.
 //
-// There are three steps. First, something unusual such as an interrupted watch raises a suspicion
-// (suspect). Next, the server reports a version older than one seen before, which proves the
-// restore (notice). Finally, the reflector's requests fail until it lists the latest state (admit).
+// Recovery takes three steps:
+//
+//  1. Something unusual, such as an interrupted watch, raises a suspicion (suspect).
+//  2. We ask the server for its latest version. If that is older than one we have seen before, the
+//     server was restored (notice).
+//  3. The reflector's requests are rejected until it lists the latest state (admit).
 type restoreState struct {
 	rawVersion func() string // returns the version that the store has reached
 
@@ -107,17 +110,18 @@ func (r *restoreState) counts() (restores, suspicions int, open bool) {
 	return r.restores, r.suspicions, r.suspicions > r.cleared
 }
 
-// clear marks the given number of suspicions, an earlier result of counts, as checked. Those raised
-// since then stay open.
+// clear marks suspicions as checked. The caller passes the number that counts returned before it
+// asked the server, so that any suspicion raised during the request remains to be checked.
 func (r *restoreState) clear(suspicions int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cleared = max(r.cleared, suspicions)
 }
 
-// notice records a restore. knownRestores is what counts returned before the caller sent its
-// request. notice returns false, and does nothing, if another caller has already recorded the
-// restore.
+// notice records a restore, which ends the open watch and forces a relist. Several concurrent
+// requests may detect the same restore, so the caller passes knownRestores, the number that counts
+// returned before its request. If another caller has already recorded the restore, notice does
+// nothing and returns false.
 func (r *restoreState) notice(knownRestores int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

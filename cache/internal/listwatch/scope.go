@@ -90,9 +90,10 @@ const (
 	Hidden                      // at least one selector excludes the object
 )
 
-// Visibility evaluates the scope's selectors for obj. sameVersion says whether obj is in the
-// informer's API version. If it is not, the name and the namespace are the only fields that can be
-// evaluated.
+// Visibility predicts whether the informer's watch will put obj into the store, by evaluating the
+// scope's selectors locally. sameVersion says whether obj is in the informer's API version. If it
+// is not, its fields may differ, so a field selector can be evaluated only for the name and
+// namespace.
 func (sc *Scope) Visibility(obj metav1.Object, sameVersion bool) Visibility {
 	if !sc.Label.Matches(labels.Set(obj.GetLabels())) {
 		return Hidden

@@ -14,7 +14,8 @@ import (
 // NoVersion stands for a resourceVersion that is not known. No store ever reaches it.
 const NoVersion = ""
 
-// Claim is what a fact says about its selection.
+// A Claim says how to interpret the Objects of a [Fact]: as the exact state of its selection, as
+// objects that have since been deleted, or not at all.
 type Claim int
 
 const (
@@ -37,15 +38,20 @@ const (
 // Object is an object that a fact refers to. Only its version is compared.
 type Object interface{ GetResourceVersion() string }
 
-// Fact is something that the process knows about the server. Its fields must not change once it is
-// recorded.
+// A Fact is something that the process has learned about the API server, and that the informer's
+// store may not show yet. It comes from the response to a write, or to a read that was sent to the
+// server (a live read). For example: "at resourceVersion 100, ConfigMap a existed". Later reads
+// must not return anything older.
+//
+// Selection identifies the objects that the fact is about. The exported fields must not change once
+// the fact is recorded.
 type Fact struct {
 	Selection
 	Claim   Claim
 	Objects map[string]Object // by the store's key
-	// Unclear is set if waiting for the watch may not help, because a store that is up to date can
-	// still disagree with the fact. For example, somebody else may have created a deleted object
-	// again. A live read settles that.
+	// Unclear is set if waiting for the watch may not help, because even an up-to-date store can
+	// disagree with the fact. For example, another client may have recreated a deleted object. A live
+	// read resolves the doubt.
 	Unclear bool
 
 	version    atomic.Pointer[string] // set once
@@ -54,9 +60,9 @@ type Fact struct {
 	writtenAt  time.Time              // when the latest write that led to the fact was recorded
 }
 
-// Version returns a resourceVersion such that every state of the server at or after it includes the
-// fact, or "" while none is known. For example, the response to a deletion that removes the object
-// at once has no version. Its fact gets one later, from another response.
+// Version returns the resourceVersion that a store must reach to be sure of including the fact, or
+// "" if that is not known yet. For example, when a deletion removes the object at once, its
+// response carries no version. The fact is assigned one later, from another response.
 func (f *Fact) Version() string {
 	if v := f.version.Load(); v != nil {
 		return *v
@@ -92,15 +98,17 @@ func (f *Fact) replaces(old *Fact) bool {
 	return true
 }
 
-// IsKnown reports whether the fact says what its objects are.
+// IsKnown reports whether the fact describes the state of its objects, rather than only saying that
+// something may have changed.
 func (f *Fact) IsKnown() bool { return f.Claim != Unknown && f.Claim != MaybeCreated }
 
-// unconfirmedAt returns the fact that a snapshot of the given version must still agree with, or nil
-// if the snapshot is new enough.
+// unconfirmedAt returns nil if a snapshot (the store, or the result of a live read) at the given
+// version is new enough to include f. Otherwise it returns the fact that the snapshot's objects
+// must be compared with.
 //
-// A live read may have replaced f since a reader took it, and may itself have been replaced by a
-// later one. The snapshot is new enough if it has reached any fact in this chain. Otherwise it must
-// agree with the last.
+// That is usually f itself. But a live read may have replaced f while the caller was waiting, and
+// may in turn have been replaced by a later one. The snapshot is new enough if it has reached any
+// fact in this chain, and must otherwise agree with the last.
 func (f *Fact) unconfirmedAt(version string) *Fact {
 	for !AtLeast(version, f.Version()) {
 		next := f.replacedBy.Load()

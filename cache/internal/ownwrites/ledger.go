@@ -19,12 +19,12 @@ import (
 //  3. The store applies the event with version 100. ObserveEvent removes the fact, and wakes the Get.
 //
 // If the event is late, the Get performs a live read. RecordLiveRead then replaces the fact with
-// the response, and RecentLiveReads offers the response to other reads. The fact for a live read
-// always claims Listed, even if it is about a single object.
+// the response, and RecentLiveReads offers the response to other reads. The Claim of a live read's
+// fact is always Listed, even if it is about a single object.
 //
-// Waiting reads keep pointers to their facts. To reach those reads, the ledger updates a fact in
-// place, atomically, in two cases: a fact without a version learns one from a later response, and a
-// fact that a live read has replaced gets a link to its replacement.
+// A waiting read holds pointers to its facts, and doesn't call Pending again. To pass news on to
+// it, the ledger updates a fact in place, atomically, in two cases: to assign a version to a fact
+// that had none, and to link a fact to the live read that has replaced it.
 
 const (
 	// maxLiveReadAge is how long the result of a live read may answer other reads.
@@ -57,7 +57,7 @@ func NewLedger(storeVersion func() string) *Ledger {
 // Len returns the number of facts. It is a single atomic load.
 func (l *Ledger) Len() int { return int(l.count.Load()) }
 
-// Pending returns the facts that concern a selection.
+// Pending returns the facts that may affect the objects in s. A read calls it once, when it begins.
 func (l *Ledger) Pending(s Selection) Pending {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -215,10 +215,11 @@ func (f *Fact) isComparableWith(storeVersion string) bool {
 	return version == NoVersion || IsNumber(version)
 }
 
-// Reset replaces all facts with a single one, which says that anything may have changed. Call it
-// after the API server was restored from a backup, when the facts may describe writes that the
-// server has lost, with versions that it will reuse. The store must report no version until it has
-// been refilled.
+// Reset discards all facts after the API server was restored from a backup. They may describe
+// writes that the server has lost, with versions that it will reuse. In their place, Reset records
+// a single fact saying that anything may have changed, so that reads stop trusting the store.
+//
+// The store must report no version until it has been refilled.
 func (l *Ledger) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -232,11 +233,10 @@ func (l *Ledger) Reset() {
 
 // addLocked records a fact, unless the store has already reached its version.
 //
-// The order matters, because the writer races with the informer. The informer applies an event to
-// the store and then may skip ObserveEvent if Len is 0, while the writer counts the fact here and
-// then checks the store. At least one of them therefore sees what the other has done and removes
-// the fact. In the opposite order, both could miss it, and the fact would remain until the next
-// Prune.
+// It adds the fact first and checks the store second, because it races with the informer. The
+// informer does the reverse: it updates the store first, and then may skip ObserveEvent if Len is
+// 0. This way, at least one of them sees what the other has done, and removes the fact. If we
+// checked the store first, both could miss it, and the fact would remain until the next Prune.
 func (l *Ledger) addLocked(f *Fact, version string) {
 	f.recordedAt = time.Now()
 	f.learnVersion(version)

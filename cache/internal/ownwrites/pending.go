@@ -56,10 +56,14 @@ func (p *Pending) addRelevant(facts []*Fact) {
 // IsEmpty reports whether there are no facts, so that the store is good enough.
 func (p Pending) IsEmpty() bool { return len(p.facts) == 0 }
 
-// A Check decides whether one snapshot is good enough for one read. Call Missing, then perform the
-// read on the snapshot, and pass its result to Outdated. The result is valid only if neither method
-// returns a fact. Otherwise the snapshot is too old, and further facts may block the read besides
-// the returned ones.
+// A Check decides whether one snapshot is new enough for one read. Use it in three steps:
+//
+//  1. Call Missing.
+//  2. Perform the read on the snapshot.
+//  3. Pass the result to Outdated.
+//
+// The result is valid only if neither method returns a fact. Otherwise the snapshot is too old. The
+// returned facts show why, but they may not be the only ones that block the read.
 type Check struct {
 	selection   Selection
 	snapshot    Snapshot
@@ -151,8 +155,9 @@ func (f *Fact) allowsResult(result map[string]metav1.Object, version string) boo
 	return true
 }
 
-// Newest returns the newest among version and the versions of the facts. If a server's latest state
-// is older than that, the server has lost data.
+// Newest returns the newest resourceVersion that the process knows of: the given one, or that of a
+// fact. It helps to detect a restore from a backup, because a server whose latest state is older
+// than this has lost data.
 func (p Pending) Newest(version string) string {
 	for _, f := range p.facts {
 		if Older(version, f.Version()) {
@@ -167,9 +172,9 @@ func (p Pending) LacksVersions() bool {
 	return slices.ContainsFunc(p.facts, func(f *Fact) bool { return f.Version() == NoVersion })
 }
 
-// LearnVersion assigns a version to the facts that lack one, such as deletions. The server must
-// have reported the version as its latest after p was taken, which guarantees that every state from
-// that version on includes the facts.
+// LearnVersion assigns version to the facts that have none, such as those of deletions, so that the
+// store can confirm them by reaching it. The caller must have requested the server's latest version
+// after obtaining p. That guarantees that every state from this version on includes the facts.
 func (p Pending) LearnVersion(version string) {
 	for _, f := range p.facts {
 		f.learnVersion(version)

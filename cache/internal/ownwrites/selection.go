@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Selection is a set of objects that an API server can select. Fields that are not set select
-// everything.
+// A Selection describes the objects that a read or write is about, in terms that an API server can
+// evaluate. Fields that are not set select everything.
 type Selection struct {
 	Namespace, Name string
 	Labels          labels.Selector
@@ -62,7 +62,7 @@ func (s Selection) covers(other Selection) bool {
 	return other.Labels != nil && s.Labels.String() == other.Labels.String()
 }
 
-// hasName reports whether s admits the namespace and name, regardless of labels.
+// hasName reports whether an object with the given namespace and name can be in s, ignoring labels.
 func (s Selection) hasName(namespace, name string) bool {
 	admitsNamespace := s.Namespace == "" || s.Namespace == namespace
 	admitsName := s.Name == "" || s.Name == name
@@ -74,9 +74,9 @@ func (s Selection) has(obj metav1.Object) bool {
 	return s.hasName(obj.GetNamespace(), obj.GetName()) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.GetLabels())))
 }
 
-// ValidLabels returns the requirements of a selector that an API server accepts, or nil if there
-// are none. A cached List accepts keys and values that are not valid in a label, but the server
-// would reject a live read that used them.
+// ValidLabels returns selector without the requirements that an API server would reject, or nil if
+// none remain. This is needed before sending a cached List to the server, because the cache also
+// accepts keys and values that are not valid in a label.
 func ValidLabels(selector labels.Selector) labels.Selector {
 	requirements, _ := selector.Requirements()
 	valid := slices.DeleteFunc(slices.Clone(requirements), func(r labels.Requirement) bool {

@@ -33,8 +33,9 @@ func VersionOf(obj any) string {
 	return ""
 }
 
-// Decoded returns the decoded form of a stored object, or the error of an unreadable one. The
-// result is shared, and must not be modified.
+// Decoded returns a stored object as the program expects to see it. It decodes a packed (still
+// encoded) object, and unwraps a result of Box. For an Unreadable placeholder, it returns the error
+// that made the object unreadable. The result is shared, and must not be modified.
 func Decoded(stored any) (any, error) {
 	if o, ok := stored.(*packed.Object); ok {
 		obj, _, err := o.Decoded()

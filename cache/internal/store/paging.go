@@ -30,8 +30,10 @@ const (
 	cursorIndex = "wherry:cursors"
 )
 
-// cursors lets a paginated List continue where it left off, without scanning and sorting the
-// unordered store for each page. Cursors are only an optimization and never change a result.
+// cursors speeds up paginated Lists. The store is unordered, so each page would otherwise have to
+// scan and sort all candidates. Instead, a cursor remembers the sorted keys for one query, and each
+// page looks up only the keys that it needs. Cursors are only an optimization and never change a
+// result.
 type cursors struct {
 	// pageMu is held while a page is read. It guards indexed, and the keys of all cursors.
 	pageMu  sync.Mutex
@@ -43,7 +45,8 @@ type cursors struct {
 	byQuery map[string]*cursor
 }
 
-// A cursor holds a superset of the keys of the objects that a query selects.
+// A cursor holds the keys of all objects that a query selects. It may also hold keys that no longer
+// match or exist, because each page is filtered again.
 type cursor struct {
 	keys    []string // sorted
 	changed []string // keys of changed objects, yet to be merged into keys

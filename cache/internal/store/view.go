@@ -14,10 +14,11 @@ import (
 )
 
 // View returns the store as client-go's listers expect it: with decoded objects, and without the
-// cache's own indexes.
+// cache's internal indexes.
 //
-// Objects that are searched repeatedly stay decoded in kept, but only after started is closed,
-// because nothing would release them before the cache has started.
+// Decoding every object for each search would be slow, so objects that are searched repeatedly are
+// cached in kept. That begins only when started is closed, because nothing would release them
+// before the cache has started.
 func (s *Store) View(kept *decoded.Reads, started <-chan struct{}) toolscache.Indexer {
 	return view{Indexer: s.inner, store: s, kept: kept, started: started}
 }
@@ -100,7 +101,8 @@ func (v view) decodeAll(objects []any, err error) ([]any, error) {
 	return slices.DeleteFunc(objects, func(obj any) bool { return obj == nil }), err
 }
 
-// useKept records a search, and replaces each packed object with its decoded form if that is kept.
+// useKept tells v.kept that a lister has searched the objects. It replaces each packed object in
+// the slice with its decoded form, if v.kept provides one.
 func (v view) useKept(searched []any) {
 	select {
 	case <-v.started:
