@@ -35,10 +35,11 @@ func setupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return ctx, func() {}
 }
 
-// mappingOf returns the REST mapping of gvk.
+// mappingOf returns the REST mapping of gvk, which may require discovery requests.
 //
-// A custom RESTMapper takes no context, so while the cache is running, the lookup runs in a
-// goroutine. That lets mappingOf return as soon as ctx is done.
+// A custom RESTMapper takes no context, so a slow lookup cannot be canceled. While the cache is
+// running, mappingOf therefore performs the lookup in a goroutine, and stops waiting for it when
+// ctx is done.
 func (c *informerCache) mappingOf(ctx context.Context, gvk schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	ctx = cmp.Or(ctx, context.Background())
 	results := c.startLookup(gvk)

@@ -18,8 +18,7 @@ import (
 // The informer.forbidden channel is nil if the option does not apply. Otherwise it stays open until
 // the API server first forbids the namespace, and is closed from then on.
 //
-// An own write is a write by the client that reads from this cache. It is unconfirmed until the
-// informer's store has caught up with it.
+// An own write is a write by the client that reads from this cache.
 
 // isSkippable reports whether SkipForbiddenNamespaces applies to the informer.
 func (i *informer) isSkippable() bool { return i.forbidden != nil }
@@ -55,9 +54,10 @@ func (i *informer) mayBeGranted() bool {
 	return forbiddenFromTheStart || i.isForbiddenNow()
 }
 
-// isAccessInDoubt reports whether missing permissions may explain why a read failed with err:
-// either err is Forbidden, or the read relied on mayBeGranted. The latter is only a guess, because
-// permission to write does not imply permission to read.
+// isAccessInDoubt reports whether a read may have failed with err because the operator lacks
+// permissions in the namespace. That is the case if err is Forbidden. It is also the case whenever
+// mayBeGranted is true, because that is only a guess: permission to write does not imply permission
+// to read.
 func (i *informer) isAccessInDoubt(err error) bool {
 	refused := i.isSkippable() && apierrors.IsForbidden(err)
 	return refused || i.mayBeGranted()

@@ -14,10 +14,12 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// A kind can be cached in several forms (typed, unstructured and metadata) and API versions, each
-// with its own watch. If a controller received an event from one of them and then read from another
-// that was still behind, it would reconcile the stale object and never run again. To prevent that,
-// a handler holds back each event until the other forms and versions have received it too.
+// A kind can be cached in several forms (typed, unstructured and metadata) and API versions. Each
+// has its own watch, so one can lag behind another. Suppose that a controller watches the metadata
+// of Secrets but reads typed Secrets. If an event arrived while the typed store was still behind,
+// the controller would reconcile the stale Secret, and no further event would correct the result.
+// To prevent that, a handler holds back each event until the other forms and versions have received
+// it too.
 //
 // The informer that delivered the event is called the origin, and the informers of the other forms
 // and versions are its peers. Handlers wait for a peer's store, but a store never waits for a
@@ -66,7 +68,8 @@ type peer struct {
 	kind *kind // the form and version to which the informer belongs
 }
 
-// hold blocks until all peers have received event, or a time limit is reached.
+// hold delays the delivery of event until every peer that is expected to receive it has done so, or
+// until a time limit is reached.
 func (h *handler) hold(event any, isInInitialList bool) {
 	if h.tracksReads {
 		return // TrackReads watches the very form that was read
@@ -95,7 +98,8 @@ func (h *handler) origin() *informer { return h.from }
 // originKind returns the form and version to which the origin belongs.
 func (h *handler) originKind() *kind { return h.of.kind }
 
-// waitFor blocks while p expects the event for obj, up to the time limit.
+// waitFor blocks until p has received the event for obj or is no longer expected to. It also
+// returns when the time limit is reached, when either kind stops, or when the handler is removed.
 func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
 	origin := h.origin()
 	for {
@@ -128,7 +132,8 @@ func (h *handler) waitFor(p peer, obj metav1.Object, isInInitialList bool) {
 	}
 }
 
-// expects reports whether p has yet to receive the event for obj, and is likely to receive it.
+// expects reports whether it is worth waiting for p: it has not received the event for obj yet, but
+// probably will.
 func (p peer) expects(obj metav1.Object, origin *informer) bool {
 	// source.Version is the store's version, except that it is NoVersion while the store's objects
 	// date from before the server was restored from a backup.
@@ -163,7 +168,8 @@ func (p peer) wouldSelect(obj metav1.Object, origin *informer) bool {
 	return p.scope.Visibility(obj, sameAPIVersion) == listwatch.Selected
 }
 
-// hasLostItsWatch reports whether p's namespace is no longer cached, or the server refuses p.
+// hasLostItsWatch reports whether p has stopped receiving events, because its namespace is no
+// longer cached or the server rejects its requests.
 func (p peer) hasLostItsWatch() bool {
 	status := p.source.Status()
 	if isClosed(p.left) {
@@ -172,7 +178,8 @@ func (p peer) hasLostItsWatch() bool {
 	return listwatch.IsRefusal(status.Err) && !status.Watching
 }
 
-// markStuck keeps all handlers from waiting for p again until it has made progress.
+// markStuck records that a handler has timed out waiting for p. No handler waits for p again until
+// its resourceVersion changes, so that a broken watch doesn't delay every event by maxHold.
 func (p peer) markStuck() {
 	p.stuckAt.Store(new(p.source.Version()))
 	p.kind.lateLog.Do(func() {
@@ -187,9 +194,9 @@ func (p peer) isStuckAt(version string) bool {
 	return stuckAt != nil && *stuckAt == version
 }
 
-// An arrivalLog estimates when the origin's store received each event. The time limit is measured
-// from that moment rather than from when the event leaves the handler's queue, because otherwise
-// the waits of queued events would add up.
+// An arrivalLog estimates when the origin's store received each event, so that the time limit can
+// be measured from that moment. If it were measured from when an event leaves the handler's queue,
+// the delays would add up: ten queued events could take ten times maxHold.
 type arrivalLog struct {
 	entries []arrival // oldest first
 }

@@ -15,15 +15,20 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// A namespace is joining if a write by the cache's own client (an own write) has made it match
-// NamespaceSelector, but the watch of Namespaces has not delivered that change yet. Only that watch
-// adds informers to a kind, so until then reads in the namespace go to the API server.
+// Suppose that a reconciler labels a Namespace so that it matches NamespaceSelector, and
+// immediately reads a Secret in it. The read should succeed, because reads reflect the writes of
+// the cache's own client (own writes). But informers for the namespace are added only when the
+// watch of Namespaces delivers the new label.
+//
+// Until then, we say that the namespace is joining. This file serves reads in a joining namespace
+// through a temporary informer, which forwards them to the API server.
 
 // informersWithJoining is like informersToRead, but adds a temporary informer for each joining
 // namespace that the read covers.
 func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignoresOwnWrites bool) ([]*informer, error) {
-	// Check for unconfirmed writes before looking up the informers. In the opposite order, a
-	// namespace whose event arrived between the two steps would be missed.
+	// Check for writes to Namespaces that the watch has yet to deliver, and only then look up the
+	// informers. In the opposite order, we would miss a namespace whose event arrived between the two
+	// steps.
 	if k.selected == nil || ignoresOwnWrites || k.selected.consistent.Unconfirmed() == 0 {
 		return k.informersToRead(ctx, namespace)
 	}
@@ -71,7 +76,7 @@ func (k *kind) informersAfterOwnWrites(ctx context.Context, namespace string) ([
 	return slices.Concat(permanent, temporary), nil
 }
 
-// withoutInformer returns the namespaces that none of the informers caches. It reuses the map.
+// withoutInformer deletes the namespaces of the informers from the given set, and returns the set.
 func withoutInformer(namespaces map[string]bool, informers []*informer) map[string]bool {
 	for _, i := range informers {
 		delete(namespaces, i.scope.Namespace)
@@ -99,8 +104,8 @@ func (k *kind) selectedWithOwnWrites(ctx context.Context, namespace string) (map
 }
 
 // joiningInformers creates a temporary informer for each of the namespaces. These informers never
-// run and serve only a single read. They get the same options and indexes as their permanent
-// successors, so that the read returns the same result.
+// run, and serve only a single read. They have the same options and indexes as the permanent
+// informers that will follow, so that the read returns the same result.
 func (k *kind) joiningInformers(namespaces map[string]bool) (informers []*informer, err error) {
 	for _, sc := range k.scopes(slices.Collect(maps.Keys(namespaces))) {
 		if !namespaces[sc.Namespace] {

@@ -24,8 +24,13 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// kindToRead returns the kind that answers a read into target, and adds it to the cache if
-// necessary. listOpts is nil for a Get.
+// kindToRead returns the kind that serves a Get or List into target. A kind, here, is the group of
+// informers that cache one GroupVersionKind in one form: typed, unstructured or metadata. listOpts
+// is nil for a Get.
+//
+// The first read of a kind normally adds it to the cache. With ReaderFailOnMissingInformer, the
+// read returns ErrResourceNotCached instead, unless the kind is optional. Before Start, every read
+// fails.
 func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, listOpts *client.ListOptions) (*kind, error) {
 	key, err := c.keyOf(target)
 	if err != nil {
@@ -75,8 +80,9 @@ func (c *informerCache) exactKind(key kindKey) *kind {
 	return c.kinds[key]
 }
 
-// findKind returns the cached kind that answers reads for key, or nil. If metadata is not cached
-// separately, it is read from the typed objects, provided that this gives the same result.
+// findKind returns the cached kind that serves reads for key, or nil. If key asks for metadata that
+// is not cached separately, findKind falls back to the typed objects, which saves a second watch.
+// It does so only if no user code can have changed their metadata.
 func (c *informerCache) findKind(key kindKey) *kind {
 	if k := c.exactKind(key); k != nil {
 		return k
@@ -184,8 +190,8 @@ func (c *informerCache) startKind(k *kind) error {
 	return nil
 }
 
-// removeKind stops and removes the kind for key. If expected is not nil, it does nothing unless key
-// still refers to that kind.
+// removeKind stops the kind for key and removes it from the cache. A caller that means one
+// particular instance passes it as expected, so that a newer kind with the same key is left alone.
 func (c *informerCache) removeKind(key kindKey, expected *kind) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

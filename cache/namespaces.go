@@ -55,9 +55,10 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 	return informers.make(&metav1.PartialObjectMetadata{}, gvk, mapping, scope, &decoded.Reads{})
 }
 
-// An unwatchedError is returned for a read in a namespace that is not selected and from which no
-// handler receives events. A controller drops its keys in that namespace, because they will be
-// requeued if the namespace is selected again.
+// An unwatchedError tells a controller that it can stop retrying. It is returned for a read in a
+// namespace that does not match NamespaceSelector and from which no handler receives events. The
+// controller drops its reconcile requests for that namespace, because new events will enqueue them
+// again if the namespace is selected later.
 type unwatchedError struct {
 	error
 	namespace string

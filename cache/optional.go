@@ -21,7 +21,8 @@ type optionalKinds struct {
 	log          logr.Logger
 }
 
-// earlyIndex names a field index of an optional kind that is not installed yet.
+// An earlyIndex identifies a field index that IndexField requested for an optional kind before the
+// kind was installed. There is no informer to add it to yet, so it waits in earlyIndexes.
 type earlyIndex struct {
 	kindKey
 	field string

@@ -15,8 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// A registration represents an event handler that is added to every informer of a kind, including
-// informers that are created later.
+// A registration is the handle that AddEventHandler returns. The caller adds one handler to a kind,
+// but the kind may have an informer for each namespace. The registration adds the handler to all of
+// them, including those created later, and lets the caller wait for it or remove it as a unit.
 type registration struct {
 	of          kindInformer
 	user        toolscache.ResourceEventHandler // the handler that the caller has passed
@@ -76,8 +77,9 @@ func (r *registration) addTo(i *informer) error {
 	return err
 }
 
-// count adjusts the informer's handler counts by n, which is 1 when the handler is added and -1
-// when it is removed.
+// count updates the informer's counts of handlers: n is 1 when the handler is added, and -1 when it
+// is removed. The counts determine what happens if the kind is uninstalled, and how many handlers
+// share the decoded object of an event.
 func (r *registration) count(i *informer, n int) {
 	i.source.CountHandlers(n, r.tracksReads)
 	if !r.tracksReads && !r.optional {
@@ -88,7 +90,9 @@ func (r *registration) count(i *informer, n int) {
 	}
 }
 
-// MarkOptional implements extension.OptionalRegistration.
+// MarkOptional declares that the handler expects that the kind may be uninstalled, so that it no
+// longer keeps the store from being emptied in that case. It implements
+// extension.OptionalRegistration.
 func (r *registration) MarkOptional() {
 	k := r.of.kind
 	k.mu.Lock()

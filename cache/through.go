@@ -55,8 +55,8 @@ func (t *readThrough) kindFor(ctx context.Context, c *informerCache, key kindKey
 	return entry.(*kind), nil
 }
 
-// borrowIndexes copies the user's field indexes of a kind to k, if a List selects by a field that k
-// has no index for.
+// borrowIndexes makes the user's field indexes available to the uncached kind k. If a List selects
+// by a field that k has no index for, it copies the kind's indexes from a shard's cache.
 //
 // Users call IndexField in the Setup function of the shards, so the indexes are registered on a
 // shard's cache and not on the outer manager's. Without the copy, a webhook's List with

@@ -13,10 +13,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/cbor/direct"
 )
 
-// The binary form stores an object whose Go type has no protobuf encoding, such as a custom
-// resource. It is a protobuf message with two fields. Field 1 holds the metadata, as in built-in
-// types, so that labels, UID and owners can be read in the same way. Field cborContent holds the
-// rest of the object as CBOR, which decodes in half the time of JSON.
+// A packed object is held in encoded form to save memory. Built-in types can use protobuf for that,
+// but other Go types, such as those of custom resources, have no protobuf encoding. This file
+// implements an alternative for them, the binary form, which is a protobuf message with two fields:
+//
+//   - Field 1 holds the metadata, as it does in built-in types, so the same code can read the
+//     labels, UID and owners of both.
+//   - Field cborContent holds the rest of the object as CBOR, which decodes in half the time of
+//     JSON.
 
 // cborContent is a field number that no Kubernetes type uses, so it identifies the binary form.
 const cborContent = 2000
@@ -68,7 +72,8 @@ func metadataField(pointer reflect.Value) *metav1.ObjectMeta {
 	return meta
 }
 
-// splitBinary returns the two fields of data if it is in the binary form.
+// splitBinary returns the encoded metadata and the CBOR content of an object in the binary form. ok
+// is false if data is in any other form.
 func splitBinary(data []byte) (metadata, content []byte, ok bool) {
 	metaSpan, err := metadataIn(data, 0)
 	if err != nil {

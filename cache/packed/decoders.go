@@ -15,9 +15,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/envelope"
 )
 
-// A method such as UnmarshalJSON must copy any part of its argument that it retains. Some
-// implementations do not, and get away with it because client-go never reuses that memory. This
-// package does reuse it, so it passes pooled or stored bytes only to decoders that are known to
+// This file guards against decoders that hold on to their input. A method such as UnmarshalJSON
+// must copy any bytes that it retains. Some implementations don't, and get away with it because
+// client-go never reuses that memory. This package does reuse its buffers, which would corrupt the
+// decoded object. It therefore passes pooled or stored bytes only to decoders that are known to
 // copy.
 
 // copiesItsInput reports whether decoding o into out is known to retain no part of the input. That
