@@ -11,17 +11,21 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// getForController performs a Get, following any instructions that a controller or package keep has
-// attached to ctx. bypassesCache is true if the client does not read obj from its cache.
+// getForController performs a Get on behalf of a reconcile. Controllers and package keep, which
+// manages child objects, attach requests to ctx: to bypass the cache, to learn whether the result
+// is complete, or to observe the read. getForController honors each of them.
+//
+// bypassesCache is true if the client reads objects like obj from the API server anyway.
 func (c *client) getForController(ctx context.Context, bypassesCache bool, key ObjectKey, obj Object, opts []GetOption) error {
-	// Package keep can ask for a live read of a cached object, which is not tracked.
+	// Package keep can ask for an object to be read from the API server even though it is cached. The
+	// ReadObserver is not told about this read.
 	liveGranted := reads.GrantLive(ctx)
 	if liveGranted {
 		return c.getFromServer(ctx, key, obj, opts)
 	}
 
 	// Package keep reads every child on every reconcile, so an uncached child costs a request each
-	// time.
+	// time. Tell the user how to avoid that.
 	if bypassesCache && reads.AreRepeated(ctx) {
 		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
 	}
@@ -42,7 +46,8 @@ func (c *client) listForController(ctx context.Context, bypassesCache bool, list
 		return c.listFromServer(ctx, list, opts)
 	}
 
-	// Package keep lists the same kinds in every reconcile, so remember those that are missing.
+	// Package keep lists the same kinds in every reconcile. Remember which of them are not installed,
+	// so that each reconcile doesn't repeat their discovery.
 	if reads.AreRepeated(ctx) {
 		read := func() error { return c.observedList(ctx, bypassesCache, list, opts) }
 		return c.typedClient.sender.repeated.list(ctx, c, list, read)
@@ -58,8 +63,9 @@ func (c *client) cachesWhole(key ObjectKey, obj Object) bool {
 		c.informers.KeepsWhole(kind, apiutil.FormOf(obj) == apiutil.Unstructured, key.Namespace)
 }
 
-// readObserver returns the ReadObserver in ctx, or nil. It always returns nil for a client without
-// an informer cache.
+// readObserver returns the ReadObserver in ctx, through which a controller with TrackReads learns
+// what its reconcile reads. It returns nil if there is none, or if the client has no informer
+// cache.
 func (c *client) readObserver(ctx context.Context) extension.ReadObserver {
 	if c.informers == nil || ctx == nil {
 		return nil
@@ -68,8 +74,7 @@ func (c *client) readObserver(ctx context.Context) extension.ReadObserver {
 	return observer
 }
 
-// observedGet performs a Get. If ctx has a ReadObserver, as it does with TrackReads, the Get goes
-// through that observer.
+// observedGet performs a Get, and reports it to the ReadObserver in ctx if there is one.
 func (c *client) observedGet(ctx context.Context, bypassesCache bool, key ObjectKey, obj Object, opts []GetOption) error {
 	observer := c.readObserver(ctx)
 	if observer == nil {

@@ -37,7 +37,8 @@ type missingKind struct {
 }
 
 // adviseOnChild is called when a child object is read from the API server instead of a cache. It
-// tells the user about the consequences, and how to avoid them.
+// logs that this costs requests in every reconcile, and which option avoids them. If the client has
+// no cache at all, it reports that changes to the child cannot be tracked.
 func (r *repeatedReads) adviseOnChild(ctx context.Context, c *client, child Object) {
 	kind, err := c.GroupVersionKindFor(child)
 	if err != nil {
@@ -73,9 +74,10 @@ func (r *repeatedReads) advise(ctx context.Context, c *client, obj runtime.Objec
 	})
 }
 
-// list calls read unless the kind was recently found to be missing, in which case it returns the
-// remembered error to save a discovery request. If the client has written an object of the kind
-// since then, the kind must exist, so list calls read right away.
+// list performs a List by calling read, unless a recent List found that the kind is not installed.
+// In that case it returns the same NoMatch error again, which saves a discovery request. The
+// remembered error is ignored if the client has since written an object of the kind, because the
+// kind must then exist.
 func (r *repeatedReads) list(ctx context.Context, c *client, list ObjectList, read func() error) error {
 	kind, err := c.GroupVersionKindFor(list)
 	if err != nil {

@@ -11,9 +11,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/watchhttp"
 )
 
-// splitTimeout derives two HTTP clients from original: one for single requests, and one for
-// watches. Both use the timeout of original, or configTimeout if original has none. The timeout
-// limits a single request as a whole, but only the opening of a watch.
+// splitTimeout derives two HTTP clients from original, so that a request timeout doesn't cut off
+// long-running watches. In single, the timeout covers the whole request. In watches, it covers only
+// the opening of the watch. Both use the timeout of original, or configTimeout if original has
+// none.
 func splitTimeout(original *http.Client, configTimeout time.Duration) (single, watches *http.Client) {
 	single = new(*original)
 	single.Transport = watchhttp.TransportOf{Client: original}

@@ -11,13 +11,16 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// This file sends the discovery requests of a refresh, and stores the responses in the catalog.
-// Each document has a lock, so that concurrent lookups can share one request for it.
+// This file fetches discovery documents from the API server, and stores them in the catalog, which
+// is the RESTMapper's in-memory copy of discovery. A refresh (see lookup.go) decides which
+// documents to fetch. Each document has a lock, so that concurrent lookups can share one request
+// for it.
 
 // maxDiscoveryFetches limits the concurrent requests of one lookup.
 const maxDiscoveryFetches = 8
 
-// readRoot reads the root document at path into the catalog, unless needed returns false.
+// readRoot fetches a root document, /api or /apis, which lists API groups and their versions. It
+// does nothing if needed returns false.
 func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool) error {
 	return r.fetchOnce(ctx, path, needed, func(request int64) error {
 		listed, aggregated, err := r.mapper.discovery.root(ctx, path)
@@ -31,7 +34,7 @@ func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool)
 	})
 }
 
-// readVersion reads the document of gv into the catalog, unless needed returns false.
+// readVersion fetches the list of resources in gv. It does nothing if needed returns false.
 func (r *refresh) readVersion(ctx context.Context, gv schema.GroupVersion, needed func() bool) error {
 	return r.fetchOnce(ctx, versionPath(gv), needed, func(request int64) error {
 		found, err := r.mapper.discovery.version(ctx, gv)
@@ -45,8 +48,8 @@ func (r *refresh) readVersion(ctx context.Context, gv schema.GroupVersion, neede
 	})
 }
 
-// readVersions reads the documents of the named versions into the catalog, a few at a time. It
-// returns a map, never nil, with the error of each version that could not be read.
+// readVersions fetches the resources of the named versions, a few versions at a time. It returns a
+// map, never nil, from each version that could not be read to its error.
 func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion) ErrResourceDiscoveryFailed {
 	// With several versions, keep reading after a match, because another version may be preferred.
 	needed := func() bool { return len(names) > 1 || !r.isAnswered() }
@@ -72,9 +75,13 @@ func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion)
 	return versionErrs
 }
 
-// fetchOnce calls fetch with the number of a new request while holding the lock for the document at
-// path, unless needed returns false. If another lookup has requested the document since this
-// refresh began, fetchOnce returns that request's result instead.
+// fetchOnce calls fetch to request the document at path, unless the request turns out to be
+// unnecessary. It holds the document's lock meanwhile, and passes fetch a sequence number, by which
+// other lookups can tell whether the request started after they did.
+//
+// There are two ways to avoid the request. If needed returns false, fetchOnce returns nil. If
+// another lookup has requested the document since this refresh began, fetchOnce returns the result
+// of that request.
 func (r *refresh) fetchOnce(ctx context.Context, path string, needed func() bool, fetch func(request int64) error) error {
 	if !needed() {
 		return nil

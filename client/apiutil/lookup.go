@@ -14,10 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// This file fills the mapper's catalog on demand from the server's discovery documents. The two
-// root documents, /api and /apis, list the API groups and their versions. Each version has a
-// document of its own that lists its resources. With aggregated discovery, the roots contain the
-// resources too.
+// The RESTMapper answers lookups from its catalog, an in-memory copy of the server's discovery
+// documents. This file fills the catalog on demand.
+//
+// There are two levels of documents. The root documents, /api and /apis, list the API groups and
+// their versions. Each version has a document of its own that lists its resources. With aggregated
+// discovery, the roots contain the resources too.
 //
 // The code here decides which documents a lookup needs, and fetch.go sends the requests.
 
@@ -63,8 +65,11 @@ func (q query) isLoadedIn(c *catalog) bool {
 	return c.hasRoot(apiPath(q.group)) && !slices.ContainsFunc(c.unread, q.covers)
 }
 
-// lookup calls find with the current catalog. If the catalog has no match, or has not loaded
-// everything that q covers, lookup refreshes it from the server and calls find again.
+// lookup answers one question to the RESTMapper. find searches a catalog for the answer, and q
+// describes the group versions in which it can be.
+//
+// Usually the current catalog has the answer. If it has no match, or has not loaded everything that
+// q covers, lookup refreshes it from the server and calls find again.
 func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catalog) (T, error)) (T, error) {
 	if c := m.current.Load(); q.isLoadedIn(c) {
 		if found, err := find(c); !meta.IsNoMatchError(err) {
@@ -95,8 +100,8 @@ func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catal
 	case refreshErr == nil:
 		return found, err
 	case err == nil:
-		// Fall back on the known match. Clear the unread flags too, so that later lookups do not
-		// each wait for a server that is down.
+		// The refresh failed, so fall back on the match that we already had. Also mark the query's
+		// versions as read, so that later lookups don't each wait for a server that is down.
 		m.mark(q.covers, false)
 		return found, nil
 	default:
@@ -205,9 +210,9 @@ func (r *refresh) readMissingRoots(ctx context.Context) error {
 	return nil
 }
 
-// rereadRoot rereads the root document of the query's group if that could still change the result.
-// triedVersions are the versions that the refresh has just read, and before is the catalog from
-// before it read them.
+// rereadRoot fetches the root document of the query's group again, if that could still change the
+// result. triedVersions are the versions that the refresh has just read, and before is a snapshot
+// of the catalog from before that step.
 func (r *refresh) rereadRoot(ctx context.Context, before *catalog, triedVersions []schema.GroupVersion) error {
 	path := apiPath(r.query.group)
 	needed := func() bool { return r.needsRoot(before) }
@@ -223,9 +228,9 @@ func (r *refresh) rereadRoot(ctx context.Context, before *catalog, triedVersions
 	return nil
 }
 
-// startsAtRoot reports whether to read the root document before any version's document. For a query
-// of all groups, that saves requests. For a group that may have changed, the root tells which
-// version is now preferred.
+// startsAtRoot reports whether to skip the known versions and read the root document first. For a
+// query across all groups, that saves requests. It is also necessary if the group may have changed,
+// because only the root says which version is now preferred.
 func (r *refresh) startsAtRoot(c *catalog) bool {
 	if r.query.group == anyNamedGroup {
 		return true
@@ -265,9 +270,11 @@ func (r *refresh) lostVersion(before *catalog) bool {
 	})
 }
 
-// failure returns an error if the catalog may lack a match that the server has. versionErrs holds
-// the errors from reading versions. failure adds one for each stale version, which is a version
-// whose extension API server is unreachable.
+// failure returns the error for a refresh that found no match but cannot rule one out. It returns
+// nil if the lookup is answered, or if the server certainly has no match.
+//
+// versionErrs holds the errors from reading versions. failure adds an error for each stale version,
+// meaning one whose extension API server is unreachable.
 func (r *refresh) failure(versionErrs ErrResourceDiscoveryFailed) error {
 	if r.isAnswered() {
 		return nil

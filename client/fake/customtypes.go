@@ -14,11 +14,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/convert"
 )
 
-// The field manager reads and fills Go types by reflection, which panics on an unexported field. To
-// avoid that, all types other than Kubernetes' own are converted through JSON.
+// The fake client maintains managedFields with the API server's own field manager. That code reads
+// and fills Go types by reflection, and panics on an unexported field, which a program's own types
+// may have. The helpers in this file therefore convert all types other than Kubernetes' own through
+// JSON.
 
-// unstructuredIfCustom returns obj in a form that a type converter can read. defaultKind is used if
-// obj does not state its kind.
+// unstructuredIfCustom converts obj to an unstructured object if it has a custom Go type, and
+// otherwise returns it unchanged. defaultKind is used if obj does not state its kind.
 func unstructuredIfCustom(obj runtime.Object, defaultKind schema.GroupVersionKind) (runtime.Object, error) {
 	if !convert.NeedsJSON(obj) {
 		return obj, nil
@@ -33,8 +35,8 @@ func unstructuredIfCustom(obj runtime.Object, defaultKind schema.GroupVersionKin
 	return u, nil
 }
 
-// jsonConvertor decodes an unstructured object into its Go type itself, instead of leaving that to
-// the scheme.
+// jsonConvertor is the field manager's ObjectConvertor. It behaves like the scheme, except that it
+// goes through JSON to turn an unstructured object into a custom Go type.
 type jsonConvertor struct{ *runtime.Scheme }
 
 func (c jsonConvertor) ConvertToVersion(in runtime.Object, target runtime.GroupVersioner) (runtime.Object, error) {

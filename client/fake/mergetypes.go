@@ -25,7 +25,8 @@ type typeConverter[Option, Value any] interface {
 	TypedToObject(Value) (runtime.Object, error)
 }
 
-// firstConverter uses the first converter that knows the type.
+// firstConverter is a type converter that tries several converters in order, and returns the first
+// result that succeeds. If all of them fail, it returns the first error.
 type firstConverter[C typeConverter[Option, Value], Option, Value any] []C
 
 func firstOf[C typeConverter[Option, Value], Option, Value any](converters []C) firstConverter[C, Option, Value] {
@@ -59,7 +60,8 @@ func (c firstConverter[C, Option, Value]) TypedToObject(value Value) (runtime.Ob
 	return nil, first
 }
 
-// jsonTypeConverter passes a custom type to its TypeConverter as an unstructured object.
+// jsonTypeConverter wraps a type converter so that it receives objects of custom Go types as
+// unstructured objects. customtypes.go explains why.
 type jsonTypeConverter[Option, Value any] struct {
 	typeConverter[Option, Value]
 	kind schema.GroupVersionKind
@@ -114,8 +116,13 @@ type newFieldManager[Filters any] = func(
 	schema.GroupVersionKind, schema.GroupVersion, string, Filters,
 ) (*managedfields.FieldManager, error)
 
-// filtersFor returns the last argument of the field manager's constructor, which limits the fields
-// that a write owns. The result is a map[fieldpath.APIVersion]fieldpath.Filter.
+// filtersFor returns the filters that limit which fields a write can own: all of them, only the
+// status, or everything except the status. The result is a
+// map[fieldpath.APIVersion]fieldpath.Filter, to be passed as the last argument of the field
+// manager's constructor.
+//
+// The first parameter is that constructor. It is there only so that the compiler can infer the
+// types.
 func filtersFor[Version ~string, Filter interface{ Filter(*Set) *Set }, Set any, SetPointer fieldSet[Set]](
 	_ newFieldManager[map[Version]Filter], version schema.GroupVersion, owned ownedFields,
 ) map[Version]Filter {

@@ -12,12 +12,12 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// responseTo returns the response to a create or update of body. Normally that is the stored
-// object.
+// responseTo returns the object that the caller gets back from a create or update of body. Normally
+// that is the stored object.
 //
-// The exception is an unstructured body whose kind has a Go type. It is stored in that type, which
-// adds zero values that the caller never sent. To leave those out, the response is the body plus
-// the changes that the write made.
+// An unstructured body needs more care if its kind has a Go type. The fake stores it in that type,
+// which adds zero values for fields that the caller never sent. To keep those out of the response,
+// responseTo starts from the body, and applies only the changes that the write made.
 func (s *kinds) responseTo(k *kind, body, stored client.Object) (client.Object, error) {
 	if !k.typed || apiutil.FormOf(body) != apiutil.Unstructured {
 		return stored, nil
@@ -76,8 +76,9 @@ func withChanges(sent, before, after map[string]any) map[string]any {
 	return sent
 }
 
-// onlyFieldsOf recursively reduces the decoded JSON value full to the fields that also appear in
-// sent. A list whose length differs between the two is kept whole.
+// onlyFieldsOf returns the decoded JSON value full without the fields, at any depth, that are
+// missing from sent. If a list has different lengths in the two, its items cannot be paired, so it
+// is kept whole.
 func onlyFieldsOf(sent, full any) any {
 	switch full := full.(type) {
 	case map[string]any:

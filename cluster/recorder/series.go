@@ -51,7 +51,8 @@ func keyOf(e *eventsv1.Event) seriesKey {
 	return seriesKey{e.Type, e.Action, e.Reason, e.ReportingController, e.Regarding, ptr.Deref(e.Related, corev1.ObjectReference{})}
 }
 
-// series is an event and its repetitions.
+// A series tracks an event that may recur. The API server stores all occurrences as one Event
+// object with a count.
 type series struct {
 	// first is the event that started the series. It is never modified.
 	first *eventsv1.Event
@@ -209,7 +210,8 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 	return true
 }
 
-// logFailure logs err, unless the event is already stored or its namespace is being deleted.
+// logFailure logs a failed attempt to send r. It ignores two harmless errors: the event is already
+// stored, or its namespace is being deleted.
 func (s *seriesSender) logFailure(r *series, err error) {
 	if err != nil && !apierrors.IsAlreadyExists(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 		s.log.Error(err, "Could not send an event",

@@ -24,16 +24,18 @@ import (
 //	field set:  {"f:metadata": {"f:labels": {"f:app": {}}}, "f:data": {"f:k": {}}}
 //
 // An apply is therefore in effect if the object has the body's values and the field set lists
-// exactly the body's fields. comparison.sameFields checks both. This file prepares its input and
-// handles the fields that nobody owns, such as the name above. As in that method, want is a part of
-// the body and have is the corresponding part of the object. The owners type holds the field sets
-// for that part: ours belongs to the applying manager, and others come from all other entries.
+// exactly the body's fields. comparison.sameFields checks both. This file prepares its input, and
+// handles the fields that nobody owns, such as the name above.
+//
+// Throughout, want is a part of the body, and have is the corresponding part of the object. An
+// owners value holds the field sets for that part: ours is the applying manager's, and others come
+// from all other entries.
 
 // metadataElement is the key of an object's metadata in a field set.
 const metadataElement = "f:metadata"
 
 // applied reports whether the apply w is already in effect in obj. It returns false if it cannot
-// tell. objJSON is the encoding of obj, or nil if obj can be read directly; see jsonIfCustom.
+// tell. objJSON is obj encoded as JSON, or nil if obj can be read directly; see jsonIfCustom.
 func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
 	// structured-merge-diff panics on a RawExtension that is not JSON. It reads obj lazily, so that
 	// can happen at any point of the comparison.
@@ -75,8 +77,8 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
 // dropMetadata removes f:metadata from our field set, once its fields have been compared.
 func (o *owners) dropMetadata(metadataOwners owners) {
 	if metadataOwners.count() == 0 {
-		// Keep an empty f:metadata, so that the field set doesn't match the body. The apply would remove
-		// it and thereby change managedFields.
+		// Our field set lists f:metadata with nothing inside. Sending the apply would remove that entry,
+		// which is a change to managedFields. Keep it, so that the comparison fails.
 		return
 	}
 	o.ours = slices.DeleteFunc(o.ours, isMetadataElement)

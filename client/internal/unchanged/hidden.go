@@ -13,12 +13,15 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// This file detects cases in which a write looks like a no-op, but may not be one.
+// The client skips a write if the cached object shows that it would change nothing. This file
+// detects three cases in which the object hides something, so that a write looks like a no-op but
+// may not be one.
 
-// hidesNewTime reports whether w is an apply that may have left obj unchanged only because it came
-// within a second of an earlier write. The server updates the timestamp in managedFields whenever
-// it has to rewrite a value, but only with one-second resolution, so the same apply could change
-// the object a second later.
+// hidesNewTime reports whether the apply w may have left obj unchanged only by lucky timing.
+//
+// Whenever the server has to rewrite a value, it updates the timestamp in managedFields. That
+// timestamp has one-second resolution, so within a second of an earlier write, the update is
+// invisible. The same apply could change the object a second later.
 func hidesNewTime(w *Write, obj metav1.Object) bool {
 	return w.isApply() && slices.ContainsFunc(obj.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Time != nil && w.Began.Sub(entry.Time.Time) < time.Second
@@ -26,7 +29,7 @@ func hidesNewTime(w *Write, obj metav1.Object) bool {
 }
 
 // mayHideValues reports whether the values in obj may differ from those on the server. This can
-// happen with a typed custom resource, because the server does not use its Go type, which can omit
+// happen with a typed custom resource, because the server does not use the Go type, which can omit
 // a false value or turn 60s into 1m0s. Comparing an apply with a typed custom resource is therefore
 // reliable only if the same apply was sent before.
 func mayHideValues(w *Write, obj metav1.Object) bool {
