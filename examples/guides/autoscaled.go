@@ -12,8 +12,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// Autoscaled returns the child to pass to Apply for a Deployment that a HorizontalPodAutoscaler
-// scales. Set desired's replica count to the autoscaler's minimum, or to 0 to stop the pods.
+// Autoscaled lets a HorizontalPodAutoscaler control the replica count of a Deployment, while the
+// operator can still stop and start its pods. Set desired's replica count to the autoscaler's
+// minimum, or to 0 to stop the pods, and pass the result to Apply.
 //
 // The autoscaler ignores a Deployment that someone else has scaled to 0, so the operator must set
 // the replica count itself when scaling to and from 0. Do not use this function if the autoscaler

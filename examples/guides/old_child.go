@@ -13,8 +13,10 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// DeleteOldPolicy deletes a NetworkPolicy created by a release that did not use keep.Children. If
-// the spec calls for no policy, call it after children.Apply has succeeded.
+// DeleteOldPolicy deletes a NetworkPolicy that an earlier release of the operator created without
+// keep.Children. Apply doesn't prune such a policy, because it lacks the label by which Apply
+// recognizes its children. If the spec calls for no policy, call DeleteOldPolicy after
+// children.Apply has succeeded.
 func DeleteOldPolicy(ctx context.Context, c client.Client, owner client.Object) error {
 	var old networkingv1.NetworkPolicy
 	if err := c.Get(ctx, client.ObjectKeyFromObject(owner), &old); err != nil {

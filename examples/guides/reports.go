@@ -16,7 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/examples/guides/v1alpha1" // replace with your API package
 )
 
-// ReadyWithReason finishes a reconcile that has applied server, with a custom Ready reason.
+// ReadyWithReason shows how to give the Ready condition your own reason and message. Return its
+// result at the end of a reconcile that has applied server.
 func ReadyWithReason(
 	ctx context.Context, site *v1alpha1.Site, server *appsv1.Deployment,
 ) (ctrl.Result, error) {

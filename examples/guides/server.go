@@ -21,9 +21,10 @@ import (
 )
 
 // SyncServer extends SyncInStages with the scale subresource, spec.suspend and an optional
-// ServiceMonitor. It depends on children.go and stages.go. Apply any other child, such as a PVC,
-// after the spec.suspend check, or the operator will recreate it while someone is replacing it by
-// hand.
+// ServiceMonitor. To use it, also copy children.go and stages.go.
+//
+// If you add another child, such as a PVC, apply it after the spec.suspend check. Otherwise the
+// operator would recreate that child while someone has suspended the Site to replace it by hand.
 func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 	stored, err := r.reportScale(ctx, site)
 	if err != nil {
@@ -42,9 +43,11 @@ func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (c
 	return result, errors.Join(err, r.applyMonitor(ctx, site))
 }
 
-// reportScale fills in the status fields behind the scale subresource. It reads the stored
-// Deployment, because ApplyStages does not populate the children of a waiting stage. It returns
-// that Deployment, or nil if the Site has none.
+// reportScale sets the replica count and the selector in the Site's status, which the scale
+// subresource exposes. It returns the stored Deployment, or nil if the Site has none.
+//
+// It has to read the Deployment itself, because ApplyStages doesn't fill in a child that is still
+// waiting for an earlier stage.
 func (r *SiteReconciler) reportScale(
 	ctx context.Context, site *v1alpha1.Site,
 ) (*appsv1.Deployment, error) {

@@ -21,16 +21,19 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=routes,verbs=get;list;watch
 // +kubebuilder:rbac:groups=patterns.example.com,resources=routes/status,verbs=patch
 
-// RouteReconciler decides which Route holds a host, and reports that in each Route's status. It
+// RouteReconciler resolves conflicts between Routes that ask for the same host. It grants the host
+// to one of them, which is then said to hold it, and reports the outcome in each Route's status. It
 // writes to the cluster, so unlike Gateway it runs only on the leader.
 type RouteReconciler struct {
 	client.Client
 }
 
-// SetupWithManager adds the controller and indexes the Routes by host. Thanks to the index, a
-// reconcile reads only the Routes for one host, so only changes to those trigger it again. If it
-// listed all Routes, TrackReads would reconcile every Route after each change. The event filter
-// keeps one Route's status update from triggering reconciles of the others.
+// SetupWithManager adds the controller and indexes the Routes by host.
+//
+// TrackReads reconciles a Route again when another Route that it has read changes. If each
+// reconcile listed all Routes, every change would therefore reconcile them all. With the index, it
+// reads only the Routes for the same host. In addition, the event filter keeps one Route's status
+// update from triggering reconciles of the others.
 func (r *RouteReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager) error {
 	host := func(route client.Object) []string { return []string{hostOf(route.(*api.Route))} }
 	if err := mgr.GetFieldIndexer().IndexField(ctx, &api.Route{}, "host", host); err != nil {
@@ -85,8 +88,9 @@ func hostOf(route *api.Route) string {
 // holdsHost reports whether the Route has been given the host that it asks for.
 func holdsHost(route *api.Route) bool { return route.Status.Host == hostOf(route) }
 
-// sortByPrecedence puts the Routes that hold their host first, and then the oldest. Routes that
-// were created in the same second keep their order in the list, so all replicas agree.
+// sortByPrecedence sorts routes so that, for each host, the Route that should win it comes first. A
+// Route that already holds its host beats one that doesn't, and otherwise the older Route wins.
+// Routes that were created in the same second keep their order in the list, so all replicas agree.
 func sortByPrecedence(routes []api.Route) {
 	sort.SliceStable(routes, func(i, j int) bool {
 		a, b := &routes[i], &routes[j]

@@ -23,7 +23,8 @@ import (
 // removes the client of a deleted Secret. Keep it above the number of Secrets in use.
 const maxSpokes = 1000
 
-// spokeClients caches one client per kubeconfig Secret, because each new client has to run API
+// spokeClients provides the clients for spokes, the other clusters that RemoteAppReconciler
+// manages. It caches one client per kubeconfig Secret, because each new client has to run API
 // discovery first.
 type spokeClients struct {
 	scheme *runtime.Scheme
@@ -63,8 +64,9 @@ func (s *spokeClients) clientFor(secret *corev1.Secret) (client.Client, error) {
 	return c, nil
 }
 
-// newClient creates a client from a kubeconfig that a tenant may have written. Its errors end up in
-// the RemoteApp's status, so they must not quote the kubeconfig.
+// newClient creates a client from a kubeconfig, which is untrusted because a tenant may have
+// written it. Errors end up in the RemoteApp's status, so they must not quote the kubeconfig, which
+// contains credentials.
 func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 	parsed, err := clientcmd.Load(kubeconfig)
 	if err != nil {
@@ -74,7 +76,7 @@ func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 		return nil, errors.New(`the key "kubeconfig" must have a kubeconfig with a current-context`)
 	}
 
-	// Check this before calling ClientConfig, which would already read the files.
+	// Check this before calling ClientConfig, which reads any files that the kubeconfig names.
 	if err := checkSelfContained(parsed); err != nil {
 		return nil, err
 	}
@@ -117,7 +119,7 @@ func checkSelfContained(kubeconfig *clientcmdapi.Config) error {
 
 	for _, path := range clientcmd.GetConfigFileReferences(kubeconfig) {
 		if *path != "" {
-			// The error omits the path, which may be a key that was put into the wrong field.
+			// Don't quote the path: the user may have pasted a private key into this field by mistake.
 			return errors.New("files are not allowed: use token, client-key-data, " +
 				"client-certificate-data and certificate-authority-data")
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 
-// runShards replaces run when several replicas share the work.
+// runShards is used instead of run when several replicas of the operator share the work.
 //
 // The namespaces are divided into shards. For each shard that this replica acquires, the outer
 // manager creates an inner manager with its own cache and passes it to addController. Health probes

@@ -13,7 +13,8 @@ import (
 	"github.com/wherry-dev/wherry/webhook"
 )
 
-// certificateMargin is how long before its certificate expires a replica becomes unready.
+// certificateMargin makes a replica report that it is not ready once its webhook certificate is
+// this close to expiring.
 const certificateMargin = time.Hour
 
 // addWebhooks registers the pod webhooks and their readiness checks, unless webhooks are disabled.

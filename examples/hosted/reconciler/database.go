@@ -43,10 +43,13 @@ func (r *Reconciler) desired(db *api.Database, password *corev1.Secret) provider
 
 // update makes the database match the spec and the password.
 //
-// If the database differs from the spec, either the spec has changed or someone has changed the
-// database at the provider, which is called drift. To tell the two apart, Status.Gigabytes records
-// the size that the provider last accepted. ObservedGeneration won't do, because keep.Status sets
-// it even if the provider has rejected the change.
+// If the size differs from the spec, either the user has edited the spec, or someone has changed
+// the database directly at the provider, which is called drift. update fixes both, but also reports
+// drift with an event and a metric.
+//
+// To tell the two apart, Status.Gigabytes records the size that the provider last accepted.
+// ObservedGeneration can't be used for this, because keep.Status sets it even if the provider has
+// rejected the change.
 func (r *Reconciler) update(
 	ctx context.Context,
 	account provider.Account,

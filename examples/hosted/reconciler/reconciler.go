@@ -99,8 +99,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return keep.Status(ctx, r.Client, &obj, syncAndPoll)
 }
 
-// sync creates, updates or deletes the database at the provider. It stores the password before
-// sending it to the provider, so that a crash cannot leave a database with an unknown password.
+// sync creates, updates or deletes the database at the provider. It first handles the finalizer,
+// and with it any deletion. Then it makes sure that the password and the database exist, waits for
+// the database to become available, updates it, and publishes the connection details.
+//
+// The password is stored before it is sent to the provider, so that a crash cannot leave a database
+// whose password nobody knows.
 func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 	// FinalizerUsing fills in credentials before anything calls account.
 	credentials := &corev1.Secret{
