@@ -32,15 +32,16 @@ const (
 // watch cache.
 var minStreamingEtcd = version.MajorMinor(3, 5).WithPatch(13)
 
-// testedEtcd is the oldest etcd that current clusters run. On it, a list after a write waits for
-// etcd's progress notification, a delay that neither etcd 3.4 nor the embedded server has.
+// testedEtcd is the oldest etcd that current clusters run. The tests need to cover it because it
+// behaves differently: a list that follows a write has to wait for a progress notification from
+// etcd. Neither etcd 3.4 nor the embedded server has that delay.
 var testedEtcd = version.MajorMinor(3, 6)
 
 var etcdVersionLine = regexp.MustCompile(`(?m)^etcd Version: (\S+)`)
 
-// etcdFor returns the path of the etcd to use with Kubernetes 1.minor. It prefers the one in
-// folder, but builds a newer one into workDir if that is too old, as conda-forge's etcd 3.4 is for
-// streaming lists.
+// etcdFor returns the path of the etcd to use with Kubernetes 1.minor, which is normally the one in
+// folder. If the tests expect streaming lists and that etcd is too old for them, as conda-forge's
+// etcd 3.4 is, etcdFor builds a newer one in workDir.
 func etcdFor(ctx context.Context, minor int, folder, workDir string) (string, error) {
 	installed := filepath.Join(folder, "etcd")
 	if minor < streamingListsMinor {

@@ -19,13 +19,15 @@ import (
 )
 
 const (
-	// jobsAtOnce exceeds the CPU count of a small machine, because the tests mostly wait.
+	// jobsAtOnce is how many jobs run in parallel. It can exceed the CPU count of a small machine,
+	// because the tests mostly wait.
 	jobsAtOnce = 4
 	// progressInterval is how long the command stays silent before it prints its progress.
 	progressInterval = 30 * time.Second
 )
 
-// build compiles the suite's test binary into workDir, and returns its path. All releases share it.
+// build compiles the suite's test binary into workDir, and returns its path. The same binary is run
+// against every Kubernetes version.
 func (s suite) build(ctx context.Context, workDir string) (program string, err error) {
 	fmt.Printf("building %s\n", s.name())
 	program = filepath.Join(workDir, filepath.Base(s.dir)+".test")
@@ -98,8 +100,8 @@ func (r result) print() {
 	}
 }
 
-// countPassed returns the number of passed tests, or zero if the only ones that passed are parents
-// of skipped or nonexistent subtests.
+// countPassed returns the number of passed tests. It returns zero if nothing really ran: go test
+// reports a parent test as passed even if all its selected subtests were skipped or don't exist.
 func (r result) countPassed() int {
 	passed, skipped := r.testsWith("PASS"), r.testsWith("SKIP")
 	if failure.OnlySkipped(passed, skipped) || strings.Contains(r.output, "testing: warning: no tests to run") {

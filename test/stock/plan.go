@@ -11,13 +11,14 @@ import (
 	"strings"
 )
 
-// suite is a package with tests.
+// A suite is a package whose tests run against stock (unmodified) kube-apiserver binaries.
 type suite struct {
 	dir     string // relative to the folder test
 	omitted []omission
-	// oldestOnly limits the suite to the oldest release. Set it if other suites send the same requests
-	// to every release, or if the protocol is the same in all of them. The suite still covers both
-	// ends of the supported range, because the embedded server is the newest version.
+	// oldestOnly saves time by running the suite only on the oldest Kubernetes version. Set it if
+	// other suites already send the same requests to every version, or if the protocol is the same in
+	// all of them. Both ends of the supported range remain covered, because the suite also runs on the
+	// embedded server, which is the newest version.
 	oldestOnly bool
 }
 
@@ -143,7 +144,7 @@ var omittedSuites = []omission{
 	{name: "fault", reason: needsSnapshots},
 }
 
-// omissions returns the tests that do not run on a version.
+// omissions returns the suite's tests that must be skipped on Kubernetes 1.minor.
 func (s suite) omissions(minor int) []omission {
 	return slices.DeleteFunc(slices.Clone(s.omitted), func(o omission) bool {
 		newEnough := o.before != 0 && minor >= o.before

@@ -29,15 +29,16 @@ const (
 // testedVersions are the versions of Kubernetes that are installed if no folder is named.
 var testedVersions = []string{"1.29", "1.34"}
 
-// launcher is the script through which envtest starts kube-apiserver. It puts the advertised
-// address and the Service range on loopback, because a stock server connects to ClusterIPs.
+// launcher is the script through which envtest starts kube-apiserver. An unmodified server really
+// connects to ClusterIPs, so the script puts the Service range and the advertised address on
+// loopback, where no other host can be reached.
 const launcher = `#!/bin/sh
 export GOGC=300 # a start takes less CPU time
 exec "$KUBEBUILDER_ASSETS/kube-apiserver" "$@" --advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
 	--service-cluster-ip-range=127.1.0.0/24
 `
 
-// release is a kube-apiserver with its etcd.
+// A release is one version of Kubernetes to test against: a kube-apiserver binary and its etcd.
 type release struct {
 	folder   string // the directory with the binaries
 	minor    int    // 29 for Kubernetes 1.29
@@ -45,14 +46,15 @@ type release struct {
 	etcd     string // the path of the program
 }
 
-// environment returns the variables that make the tests start this release and nothing else.
+// environment returns the variables that make the tests start this release, instead of using the
+// embedded server or an existing cluster.
 func (r release) environment() []string {
 	return []string{
 		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + r.etcd,
 		"KUBEBUILDER_ASSETS=" + r.folder, "TEST_ASSET_KUBE_APISERVER=" + r.launcher,
-		// kube-apiserver can't ask an old etcd for its progress, and fails a watch without a
-		// resourceVersion unless a progress notification arrives within 3 s. Current etcd versions ignore
-		// this variable.
+		// Make an old etcd send progress notifications every second. kube-apiserver can't request them
+		// from it, and fails a watch without a resourceVersion unless one arrives within 3 s. Current
+		// etcd versions ignore this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
 		"WHERRY_STOCK_SCENARIOS=true",
 		envFolders + "=" + r.folder, // for the tests of storageCommand

@@ -5,8 +5,8 @@ package main
 
 import "strings"
 
-// gate lists the tests that the presubmit script .ci/run runs on top of make test. All of these
-// packages also appear in table.
+// gate lists the extra tests that the presubmit script .ci/run runs on top of make test. It is a
+// small selection of the slower checks, so all of these packages also appear in table.go.
 //
 // Measure before you add a group: with empty caches, all of .ci/run may use at most six times the
 // CPU time of building the API server. test/README.md has the measured times.

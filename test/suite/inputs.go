@@ -17,11 +17,13 @@ import (
 	"strings"
 )
 
-// go test reuses a cached result as long as the test binary is unchanged, along with whatever the
-// tests read from the environment and from files in their module. However, it doesn't track what
-// TestMain reads before the tests, what child processes read, or files in other modules. This file
-// fingerprints those inputs. It errs on the side of including too much, which only costs an extra
-// run.
+// This file makes it safe to reuse cached test results.
+//
+// go test reuses a result as long as the test binary is unchanged, along with whatever the tests
+// read from the environment and from files in their module. However, it doesn't track what TestMain
+// reads before the tests, what child processes read, or files in other modules. We therefore
+// compute a fingerprint of those inputs, and withInputs adds it to the cache key. The fingerprint
+// errs on the side of including too much, which only costs an extra run.
 
 // setInputs assigns each job a fingerprint of its inputs. Every package depends on the API server
 // binary, the environment and its own directory, but a package whose tests may read other
@@ -59,7 +61,8 @@ func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 var relevantVariable = regexp.MustCompile(
 	`^(WHERRY_|KUBE|TEST_ASSET_|HELM_|GO|CGO_|XDG_(CACHE|CONFIG|DATA)_HOME=|(PATH|HOME|TMPDIR|TZ|CI)=)`)
 
-// fingerprintMachine covers the environment, the programs in PATH and the API server binary.
+// fingerprintMachine returns a fingerprint of the relevant environment variables, the programs in
+// PATH and the API server binary.
 func fingerprintMachine(server string) (string, error) {
 	var sum strings.Builder
 	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
@@ -79,7 +82,7 @@ func fingerprintMachine(server string) (string, error) {
 	return sum.String(), err
 }
 
-// fingerprintCheckout covers all files of the checkout, its commit and its git status.
+// fingerprintCheckout returns a fingerprint of the checkout's files, commit and git status.
 func fingerprintCheckout(ctx context.Context, root string) (string, error) {
 	status := exec.CommandContext(ctx, "git", "--no-optional-locks", "-C", root, "status", "--porcelain=v2", "--branch")
 	gitStatus, _ := status.CombinedOutput() // without git, the tests that need it fail
@@ -107,9 +110,10 @@ func fingerprintFolder(folder string) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)), err
 }
 
-// writeFileFingerprint writes a line with a file's name, mode, modification time and hash. Without
-// the time, a file that was edited during a test run and later reverted would wrongly reuse that
-// run's result.
+// writeFileFingerprint writes a line with a file's name, mode, modification time and hash.
+//
+// The time matters if a file is edited during a test run and later reverted. The run may have
+// tested the edited content, so its result must not be reused, even though the hash matches again.
 func writeFileFingerprint(sum io.Writer, name string) error {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() {

@@ -121,8 +121,9 @@ func (j *job) args(pattern string, all bool) []string {
 	return slices.Concat(args, j.packages, j.testFlags)
 }
 
-// withInputs adds a fingerprint to go test's cache key. There is no flag for this, but the -skip
-// pattern is part of the key, so we skip a nonexistent test named after the fingerprint.
+// withInputs adds the fingerprint inputs to go test's cache key, so that a cached result is reused
+// only while the fingerprint is the same. There is no flag for this, but the -skip pattern is part
+// of the key, so we skip a nonexistent test named after the fingerprint.
 func withInputs(args []string, inputs string) []string {
 	name := "^inputs-" + inputs + "$"
 	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-skip=") }); i >= 0 {

@@ -10,7 +10,8 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
-// mode defines which groups of packages a make target tests, and with which flags.
+// A mode defines which groups of packages a make target tests, and with which flags. The comments
+// below refer to two CI scripts: .ci/run is the presubmit check, and .ci/full is the complete one.
 type mode struct {
 	target       string           // the make target that selects this mode
 	groups       []group          // those of table.go or of gate.go
@@ -56,7 +57,8 @@ var (
 		announcement: "Running the race detector, the checks of released names, and chosen long tests.",
 	}
 
-	// beforeLongMode complements longMode in .ci/full, so that no group runs in both.
+	// beforeLongMode is the make test that .ci/full runs before make test-long. It leaves out the
+	// groups that longMode runs, so that none is tested twice.
 	beforeLongMode = mode{
 		target: "test", groups: table, timeout: "20m",
 
@@ -92,8 +94,8 @@ var (
 	}
 )
 
-// only returns a copy of m that is restricted to the named part of .ci/full, or m itself if part is
-// empty.
+// only restricts m to the groups in the named part of .ci/full, which is split into parts that can
+// run separately. If part is empty, it returns m unchanged.
 func (m mode) only(part string) (mode, error) {
 	if part == "" {
 		return m, nil

@@ -11,17 +11,20 @@ import (
 	"time"
 )
 
-// pool runs jobs concurrently. Only the goroutine that calls its methods updates the report.
+// A pool runs jobs, each a go test command, concurrently. The jobs send their events over a
+// channel, so that only the goroutine that calls the pool's methods updates the report.
 type pool struct {
 	root    string // the repository's root directory
 	pattern string // as for go test -run
 	report  *report
 }
 
-// jobsAtOnce exceeds the CPU count of a small machine, because tests often wait for servers.
+// jobsAtOnce is how many jobs run in parallel. It can exceed the CPU count of a small machine,
+// because tests often wait for servers.
 var jobsAtOnce = max(4, runtime.GOMAXPROCS(0)/2)
 
-// compile fills the build cache for one step at a time, and reports progress while it waits.
+// compile fills the build cache before the tests start. It compiles one step (a module's packages
+// that share their flags) at a time, and shows progress meanwhile.
 func (p *pool) compile(ctx context.Context, steps []step) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -47,8 +50,9 @@ func (p *pool) compile(ctx context.Context, steps []step) {
 	p.report.printf("Compiling took %s, and %.0f s of CPU time.\n", time.Since(start).Round(time.Second), cpu.Seconds())
 }
 
-// run starts the jobs in order and reports their events. It returns an error if go test failed
-// without any test failing.
+// run starts the jobs in order and passes their events to the report. Failed tests appear only in
+// the report. run returns an error if it was interrupted, or if a go test command failed without
+// any test failing.
 func (p *pool) run(ctx context.Context, jobs []*job) error {
 	events, outcomes := make(chan event), make(chan outcome)
 	tick := time.NewTicker(time.Second)

@@ -23,17 +23,19 @@ var outsideAccess = regexp.MustCompile(strings.Join([]string{
 	`os\.Getwd`, `filepath\.Abs`, `runtime\.Caller\(0\)`, "[\"`/]\\.\\.[\"`/]",
 }, "|"))
 
-// serverStarters are exempt from outsideAccess, because they only build or run the API server,
-// which is already an input of every test.
+// serverStarters lists the packages whose matches of outsideAccess don't count. They only build or
+// run the API server, and a change to that already makes every test rerun.
 var serverStarters = []string{"test/envtest", "test/envtest/program", "test/internal/compiler"}
 
-// testBuild is exempt too, because its code runs only in operators built by operatortest, and a
-// test that imports operatortest leaves its folder anyway.
+// testBuild is another package whose matches don't count. Its code runs only in operators built by
+// operatortest, and a test that imports operatortest is already treated as reading outside its
+// folder.
 const testBuild = "internal/testbuild"
 
-// reach analyzes source code to determine which tests may "leave" their folder, that is, read files
-// outside it. setInputs makes those tests rerun after any change to the checkout. If the source
-// cannot be read, reach assumes that the tests do leave.
+// reach decides which changes can invalidate a package's cached test result. It searches the source
+// code for signs that the tests "leave" their folder, that is, read files outside it. setInputs
+// makes such tests rerun after any change to the checkout. If the source cannot be read, reach
+// assumes that the tests do leave.
 type reach struct {
 	root     string
 	imported map[string]bool // the answers for imported packages, by folder

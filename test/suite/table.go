@@ -70,13 +70,14 @@ var table = []group{
 		name: "operatortest with real operators", dir: "test",
 		in: inLong, part: "tools", packages: []string{"./operatortest/internal/rehearsal"},
 	},
-	// Their short form needs no server.
+	// Unlike the group above, these need no server in their short form, so make test can run them.
 	{
 		name: "The verdicts of operatortest", dir: "test",
 		in: inTest | inLong, part: "tools", packages: []string{"./operatortest", "./operatortest/internal/..."},
 	},
 	{name: "Tools for tests", dir: "test", packages: everything, in: inLong, part: "tools"},
-	// The long form mostly runs the same explorer on more controllers.
+	// Only the short form gets the race detector, since the long form mostly runs the same code on
+	// more controllers.
 	{
 		name: "Fault explorer, short form", dir: "test", packages: []string{"./fault"},
 		in: inLong, part: "tools", race: true, again: true, flags: short,
@@ -87,7 +88,8 @@ var table = []group{
 		in: inTest | inLong, part: "tools",
 	},
 	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong, part: "tools"},
-	// The long form is too slow with the race detector, and the crash simulation is deterministic.
+	// Only the short form gets the race detector, since the long form would be too slow. The crash
+	// simulation is deterministic, so it doesn't need the detector.
 	{
 		name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"},
 		in: inLong, part: "tools", race: true, again: true,

@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package argocd simulates the deletions that Argo CD makes when it tracks objects by label.
+// Package argocd lets tests check that a user's data survives Argo CD. It simulates the deletions
+// that Argo CD makes when it tracks objects by label.
 package argocd
 
 import (
@@ -28,10 +29,13 @@ const (
 	Delete Operation = "Delete" // the Application is deleted
 )
 
-// Run deletes the Secrets and PVCs that Argo CD would delete for an Application that has none in
-// git, and returns the names of the tracked objects. app holds the Application's name and target
-// namespace. The namespace must not contain a StatefulSet, because Argo CD would treat it as the
-// owner of its PVCs.
+// Run simulates the operation for an Application that has no Secrets or PVCs in git. app holds the
+// Application's name and target namespace.
+//
+// Argo CD tracks each Secret and PVC that has the Application's label and no owner reference, and
+// deletes it unless a sync option forbids that. Run returns the names of all tracked objects,
+// deleted or not. The namespace must not contain a StatefulSet, because Argo CD would treat it as
+// the owner of its PVCs.
 func (o Operation) Run(t *testing.T, c client.Client, app client.ObjectKey) (tracked []string) {
 	t.Helper()
 	for _, kind := range []string{"PersistentVolumeClaim", "Secret"} {

@@ -11,8 +11,9 @@ import (
 	"slices"
 )
 
-// fewCores is the most cores that a build can keep busy by compiling packages in parallel. Beyond
-// that, a multithreaded compiler helps by shortening the wait for large packages.
+// fewCores is the largest number of cores that a build can keep busy just by compiling packages in
+// parallel. On a bigger machine, cores would sit idle while a large package compiles, so a
+// multithreaded compiler pays off.
 const fewCores = 4
 
 // UseOneThreadEach makes a go build or go list command run one single-threaded compiler per core.

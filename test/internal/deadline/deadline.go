@@ -44,8 +44,9 @@ var process = struct {
 	running       bool      // m.Run has been seen on a stack
 }{earliestStart: time.Now()}
 
-// -timeout counts from the start of m.Run, which may follow a long setup in TestMain. Package
-// testing does not expose that moment, so poll for it.
+// To estimate the deadline, we need to know when m.Run starts, because -timeout counts from then
+// and TestMain may do a long setup first. Package testing does not expose that moment, so poll for
+// it.
 func init() {
 	if testing.Testing() {
 		time.AfterFunc(pollInterval, pollForRun)
@@ -77,16 +78,17 @@ func isRunning() bool {
 	return process.running
 }
 
-// Learn records the exact deadline from t. Until it is called, the deadline has to be estimated
-// from -timeout, because envtest's API takes no testing.T.
+// Learn records the exact deadline from t. Call it wherever a test is at hand. Until then, the
+// deadline has to be estimated from -timeout, which is necessary because envtest's API takes no
+// testing.T.
 func Learn(t testing.TB) {
 	process.Lock()
 	defer process.Unlock()
 	process.test, _ = t.(timedTest)
 }
 
-// Limit returns the timeout for a wait: usual, or less if the deadline is too close. The result may
-// be zero.
+// Limit returns the timeout to use for a wait that would normally time out after usual. It shortens
+// the timeout, possibly to zero, if the wait would otherwise run into the reserve.
 func Limit(usual time.Duration) time.Duration { return min(usual, current().forWait()) }
 
 // Grace is like Limit, but may use part of the reserve. It is for operations that must still work
@@ -142,8 +144,9 @@ func current() budget {
 		return budget{}
 	}
 
-	// The estimated deadline is slightly early, or far too early if m.Run is called a second time, so
-	// leave short timeouts alone. With the default -timeout, "short" means up to 30 s.
+	// Fall back on the estimate. It is slightly early, or far too early if m.Run is called a second
+	// time, so set a minLimit to keep it from cutting short timeouts. With the default -timeout, that
+	// protects timeouts of up to 30 s.
 	return budget{left: time.Until(process.earliestStart.Add(timeout)), reserve: reserve, minLimit: timeout / 20}
 }
 

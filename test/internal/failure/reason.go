@@ -15,13 +15,13 @@ import (
 	"strings"
 )
 
-// evidence is what is known about a failed test.
+// evidence holds what is known about a failed test, from which reason works out why it failed.
 type evidence struct {
 	root, dir, test string
 	isUnfinished    bool
 	own             string // the output of the test
-	// whole is the output of the entire package. We search it for the runtime's reports, because go
-	// test attributes them to whichever test printed last.
+	// whole is the output of the entire package. Panics and data races have to be looked up here,
+	// because go test attributes them to whichever test printed last.
 	whole string
 }
 
@@ -35,7 +35,9 @@ var (
 	frame   = regexp.MustCompile(`(?m)^\s+(\S.*\.go:\d+)(?: \+0x.*)?$`)
 )
 
-// reason summarizes in one line where and why the test failed.
+// reason summarizes in one line where and why the test failed. It combines any panic, timeout or
+// data race that concerns the test with the test's own error messages. If there are none of these,
+// it falls back on the raw output.
 func (e evidence) reason() string {
 	reasons := e.messages()
 
@@ -60,7 +62,7 @@ func (e evidence) reason() string {
 		return strings.Join(reasons, " | ")
 	}
 
-	// Compilers, examples and TestMain have formats of their own.
+	// Build errors, and failures in examples and TestMain, don't use any of the formats above.
 	return e.declaration() + cmp.Or(oneLine(framing.ReplaceAllString(e.own, "")), "failed without a message")
 }
 
@@ -78,7 +80,8 @@ func (e evidence) declaration() string {
 	return ""
 }
 
-// messages returns the test's first error and its last two.
+// messages returns the test's error messages. If there are more than three, it keeps the first and
+// the last two.
 func (e evidence) messages() []string {
 	var errs []string
 	for _, m := range message.FindAllStringSubmatch(e.own, -1) {
@@ -102,7 +105,8 @@ func (e evidence) isLog(file, line string) bool {
 	return 0 < n && n <= len(lines) && logCall.MatchString(lines[n-1])
 }
 
-// goroutine returns the stack of the test or its newest subtest, or "" if there is none.
+// goroutine picks the stack of the test, or of its newest subtest, from a dump of all goroutines.
+// It returns "" if there is none.
 func (e evidence) goroutine(stacks string) string {
 	function := regexp.MustCompile(`\.` + regexp.QuoteMeta(topLevel(e.test)) + `[.(]`)
 	for _, stack := range slices.Backward(strings.Split(stacks, "\n\n")) {

@@ -13,8 +13,12 @@ import (
 	"time"
 )
 
-// LateTest wraps a test so that it can be made to run out of time, and records failures instead of
-// failing. Because the deadline applies to the whole process, the real test must not be parallel.
+// LateTest is for testing how a test helper behaves when go test is about to time out. Pass it to
+// the helper in place of the real test. It can pretend that the deadline is near, and it records
+// failures for WantFailure instead of failing.
+//
+// Package deadline applies one deadline to the whole process, so the real test must not be
+// parallel.
 type LateTest struct {
 	*testing.T
 	// While Late is set, the deadline stays a few seconds away, however slow the machine is.

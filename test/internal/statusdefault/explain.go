@@ -69,7 +69,8 @@ func Explain(err error) error {
 func fixFor(field, message string) string {
 	hasUnknownFields := strings.HasSuffix(message, "must not have unknown fields")
 
-	// The server prints the whole default without identifying the unknown field.
+	// The server's message quotes the whole default, without saying which field is unknown. If the
+	// default contains only observedGeneration, it must be that one.
 	hasOnlyGeneration := strings.Contains(message, `{"observedGeneration":-1}`)
 
 	switch {
