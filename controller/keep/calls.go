@@ -17,9 +17,12 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 )
 
-// finalizerCalls records the Finalizer and FinalizerUsing calls made during one Status call, so
-// that mistakes in the reconciler can be detected and explained. It also records the result of
-// SaveStatus, and tells External whether the status was empty before the work ran.
+// finalizerCalls lets the functions of this package share information during one Status call.
+// Status creates it and passes it to the reconciler in the context. It serves three purposes:
+//   - Finalizer and FinalizerUsing record their calls, so that a skipped call or a reused finalizer
+//     name can be pointed out to the operator's author.
+//   - SaveStatus records whether it failed.
+//   - External looks up whether the status was empty at the start, to recognize a new object.
 type finalizerCalls struct {
 	id objectID // the object passed to Status
 
@@ -39,7 +42,8 @@ func newFinalizerCalls(obj client.Object, conditions []metav1.Condition) *finali
 	return &finalizerCalls{id: idOf(obj), hadNoConditions: len(conditions) == 0, hadNoStatus: status.IsZero()}
 }
 
-// A usedKey identifies a used object, and the finalizer that FinalizerUsing puts on it.
+// A usedKey identifies the object that a FinalizerUsing call protects (such as a Secret), and the
+// finalizer that the call puts on it.
 type usedKey struct {
 	hold finalizers.Hold
 	client.ObjectKey
@@ -64,8 +68,9 @@ func (f *finalizerCalls) add(name string) {
 	f.names = append(f.names, name)
 }
 
-// addUse records a use. It returns an error if an earlier call has used the same finalizer for
-// another object in the namespace, because this call would remove the finalizer from that object.
+// addUse records a FinalizerUsing call. It fails if an earlier call put the same finalizer on
+// another object in the namespace, because the two calls would keep taking the finalizer away from
+// each other's object.
 func (f *finalizerCalls) addUse(use usedKey) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,9 +85,11 @@ func (f *finalizerCalls) addUse(use usedKey) error {
 	return nil
 }
 
-// explainDeletion appends the remaining finalizers to the status message of a terminating object.
-// If message is empty, meaning that the reconcile succeeded, the result also points out a finalizer
-// that the reconciler may have skipped by returning early.
+// explainDeletion returns the status message for a terminating object: message, followed by the
+// finalizers that still block the deletion.
+//
+// An empty message means that the reconcile succeeded. A remaining finalizer may then be one that
+// the reconciler skipped by returning early, so the result includes a hint if that looks likely.
 func (f *finalizerCalls) explainDeletion(message string, remaining []string) string {
 	text := "the deletion waits for these finalizers: " + strings.Join(remaining, ", ")
 	if message != "" {
@@ -96,8 +103,9 @@ func (f *finalizerCalls) explainDeletion(message string, remaining []string) str
 	return text
 }
 
-// mayHaveMissed reports whether finalizer was not handled in this reconcile, but probably belongs
-// to the reconciler because it shares its domain with a finalizer that was.
+// mayHaveMissed reports whether the reconciler seems to have skipped one of its own finalizers. It
+// guesses from the domain: if this reconcile handled example.com/a but not example.com/b, then
+// example.com/b was probably skipped.
 func (f *finalizerCalls) mayHaveMissed(finalizer string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

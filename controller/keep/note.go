@@ -56,8 +56,9 @@ func (rc resourceCondition) save(ctx context.Context, c client.Client, condition
 	condition.LastTransitionTime = metav1.Now()
 	rc.set(&condition)
 
-	// Add Ready=False along with a new object's first condition. A parent waits for a child that has
-	// no conditions at all, but not for one that merely lacks Ready.
+	// If this is a new object's first condition, add Ready=False with it. A parent that checks the
+	// object with keep.Ready waits while the list of conditions is empty, but would consider the
+	// object ready once the list holds only this condition.
 	addsReady := rc.isNewWithoutReady(ctx, condition)
 	if addsReady {
 		notReady := metav1.Condition{Type: outcome.TypeReady, Status: metav1.ConditionFalse, Reason: "Reconciling"}
@@ -99,11 +100,14 @@ func (rc resourceCondition) isNewWithoutReady(ctx context.Context, saved metav1.
 	return calls.hadNoStatus || isCreation
 }
 
-// The methods below encode a state in the reason or the message of the condition, and
-// external.StateOf decodes it. They do nothing if the condition is missing.
+// The condition's status shows only whether the resource is being created (Unknown), exists (True)
+// or is being deleted (False). The methods below record how the latest request went in the reason
+// or message, from which external.StateOf derives the states that they mention. They do nothing if
+// the condition is missing.
 
-// markCreationRejected changes the state from Sent to Rejected. reason is that of the Stalled error
-// to report while the creation is pending.
+// markCreationRejected records that the creation failed with an error that a person must fix, which
+// changes the state from Sent to Rejected. Ensure reports Stalled with this reason for as long as
+// the creation is pending.
 func (rc resourceCondition) markCreationRejected(reason string) {
 	condition := meta.FindStatusCondition(*rc.conditions(), rc.name)
 	if condition != nil {

@@ -21,10 +21,10 @@ import (
 // SaveStatus writes obj's status immediately and fills in obj from the server's response. A nil
 // error means that obj was up to date and its status is now stored.
 //
-// Use it before an action that must not be repeated, such as taking a snapshot. Add a note to the
-// status saying that the action is about to start, call SaveStatus, and proceed only if it returns
-// nil. If a later reconcile finds the note but no result, it must first check whether the action
-// took place. To create a resource at a provider, use [External] instead.
+// Use it before an action that must not be repeated, such as taking a snapshot. First set a note: a
+// status field or condition that says that the action is about to start. Then call SaveStatus, and
+// proceed only if it returns nil. If a later reconcile finds the note but no result, it must first
+// check whether the action took place. To create a resource at a provider, use [External] instead.
 //
 // SaveStatus stores either the whole status or nothing. If the CRD is older than the operator, the
 // server may drop a field. SaveStatus detects this with a dry run, resets obj to the stored object,
@@ -60,9 +60,9 @@ func saveWholeStatus(ctx context.Context, c client.Client, obj client.Object) er
 		return err
 	}
 
-	// Store nothing if the server would drop any field. Since the dropped field may be the caller's
-	// note, SaveStatus has to fail, and the action won't run. But if it is a different field, a
-	// partial write would store the note, and the next reconcile would assume that the action had run.
+	// Store nothing if the server would drop any field. We can't tell which field is the caller's
+	// note, so SaveStatus has to fail, and the caller will skip its action. If a partial write stored
+	// the note anyway, the next reconcile would assume that the action had run.
 	path, err := change.wouldDrop(ctx, c)
 	if err != nil {
 		return fmt.Errorf("save the status: %w", err)
@@ -99,8 +99,9 @@ func statusChangeOf(ctx context.Context, c client.Client, obj client.Object) (s 
 	return s, err
 }
 
-// wouldDrop sends the change as a dry run. It returns the path of a field that the server would not
-// store, or "" if there is none.
+// wouldDrop checks, with a dry run, whether the server would silently discard part of the new
+// status, as it does with fields that the CRD lacks. It returns the path of one discarded field, or
+// "" if there is none.
 func (s statusChange) wouldDrop(ctx context.Context, c client.Client) (path string, err error) {
 	if reflect.DeepEqual(s.oldStatus, s.newStatus) {
 		return "", nil
@@ -140,9 +141,12 @@ func (s statusChange) save(ctx context.Context, c client.Client) error {
 	return nil
 }
 
-// droppedField returns the path of a JSON value that sent has and stored lacks, or "" if there is
-// none. path is the path of sent itself. Admission may modify the status, so a different non-zero
-// value, or a list of a different length, does not count as dropped.
+// droppedField recursively compares the JSON value that was sent with the one that the server
+// returned as stored. It returns the path of the first value that went missing, or "" if none did.
+// path is the location of sent itself, such as "status".
+//
+// Admission may legitimately modify the status, so a different non-zero value, or a list of a
+// different length, does not count as dropped.
 func droppedField(path string, sent, stored any) string {
 	if list, ok := sent.([]any); ok && len(list) == 0 {
 		return "" // protobuf turns an empty list into null
@@ -176,8 +180,8 @@ func droppedField(path string, sent, stored any) string {
 	return ""
 }
 
-// isDropped reports whether the server has dropped the value sent. Such a value comes back as nil,
-// or as its zero value if the Go field lacks omitempty.
+// isDropped reports whether the server discarded the value sent. A discarded value comes back as
+// nil, or as the zero value if its Go field lacks omitempty.
 func isDropped(sent, stored any) bool {
 	if stored == nil {
 		return sent != nil

@@ -16,8 +16,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// A blame indicates whether a status write failed because of the status's content. If so, every
-// retry will fail too, but a write with different values can succeed.
+// A blame says whether a failed status write was caused by the content of the status. Status uses
+// it to decide whether a fallback write that only sets Ready=False is worth trying. If the content
+// is at fault, retrying the same status will keep failing, but different values can succeed.
 type blame int
 
 const (
@@ -33,8 +34,8 @@ const (
 	certainlyTheStatus
 )
 
-// blameOf classifies the result of a status write. The errors that a status can cause cannot be
-// listed, so an unknown one counts as possiblyTheStatus.
+// blameOf classifies err, the result of a status write. There is no complete list of the errors
+// that a bad status can cause, so an unrecognized error counts as possiblyTheStatus.
 func blameOf(ctx context.Context, err error) blame {
 	if err == nil || controller.Conflict.Matches(err) || isStopping(ctx) {
 		return notTheStatus
@@ -54,8 +55,9 @@ func blameOf(ctx context.Context, err error) blame {
 	}
 }
 
-// isOutage reports whether err shows that no write could have succeeded at that moment. A single
-// short outage can fail both a write and its retry.
+// isOutage reports whether err shows that no write could have succeeded at that moment, for example
+// because the server was unreachable or overloaded. Merely retrying would not reveal this, since
+// one short outage can hit both a write and its retry.
 func isOutage(err error) bool {
 	if _, unanswered := errors.AsType[*url.Error](err); unanswered || errors.Is(err, context.DeadlineExceeded) {
 		return true

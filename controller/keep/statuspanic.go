@@ -14,11 +14,12 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// errPanicked is the message of Ready after a panic.
+// errPanicked supplies the message of the Ready condition after a panic.
 var errPanicked = errors.New("the reconciler has panicked: the operator's log has the stack")
 
-// reportPanic sets Ready to False after the function passed to Status has panicked. Because the
-// panic is still propagating, a failure here can only be logged.
+// reportPanic sets Ready to False when the function passed to Status panics, so that the object
+// does not keep looking healthy. It runs while the panic is still propagating, so it can only log
+// its own errors.
 func reportPanic(reconcileCtx context.Context, c client.Client, obj client.Object) {
 	if isStopping(reconcileCtx) {
 		return
@@ -32,7 +33,8 @@ func reportPanic(reconcileCtx context.Context, c client.Client, obj client.Objec
 	}
 }
 
-// storePanic writes the conditions for errPanicked, and no other field of the status.
+// storePanic reports errPanicked in the conditions of the stored object, without writing any of the
+// status changes that the reconciler made in obj.
 func storePanic(ctx context.Context, c client.Client, obj client.Object) error {
 	// Start from the stored object, because the status in obj may be incomplete. For example, the
 	// reconciler may have cleared an ID that it was about to set again.
@@ -44,7 +46,7 @@ func storePanic(ctx context.Context, c client.Client, obj client.Object) error {
 		return nil // another object or a newer spec might not cause the panic
 	}
 
-	// A panic gets the same conditions as an error, so run Status with a function that only fails.
+	// A panic is reported like an ordinary error, so run Status again with a function that just fails.
 	fail := func(context.Context) (reconcile.Result, error) { return reconcile.Result{}, errPanicked }
 	_, err = withStatus(ctx, c, stored, fail)
 
@@ -56,8 +58,9 @@ func storePanic(ctx context.Context, c client.Client, obj client.Object) error {
 	return err
 }
 
-// replaceNilPointer returns err unchanged, unless it is a nil pointer whose Error method panics, in
-// which case it returns an error that names the type.
+// replaceNilPointer handles a reconciler that accidentally returns a nil *MyError as a non-nil
+// error. If calling Error on that value would panic, it returns an error that explains the mistake.
+// Otherwise it returns err unchanged.
 func replaceNilPointer(err error) error {
 	isNilPointer := err != nil && apiutil.IsNil(err)
 	if isNilPointer && fmt.Sprint(err) == "<nil>" { // fmt prints that if Error panics

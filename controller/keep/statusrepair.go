@@ -15,16 +15,22 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// A conditionField is one field of a condition in a status that is being written.
+// A conditionField is one field of a condition, such as its reason, in a status that is being
+// written.
+//
+// This file repairs the fields that the server rejects. After an upgrade to a stricter CRD, a
+// condition that was stored long ago may no longer be valid, and it would block every status write.
+// patchStatus therefore finds the fields with rejectedFields, fixes them with repairRejected, and
+// sends the status again.
 type conditionField struct {
 	condition jsontree.Object
 	name      string
 	stored    []jsontree.Object // the stored conditions of the same type, usually one
 }
 
-// rejectedFields returns the condition fields in newStatus that writeErr rejects. Their values may
-// differ from the stored ones, because the work may set the old, invalid value again after a
-// repair.
+// rejectedFields returns the condition fields in newStatus that the server named as invalid in
+// writeErr. It includes fields whose values differ from the stored ones, because the reconciler may
+// set the old, invalid value again after a repair was stored.
 func rejectedFields(obj client.Object, writeErr error, oldStatus, newStatus jsontree.Object) []conditionField {
 	causes := rejection.FieldErrors(writeErr)
 	if len(causes) == 0 {
@@ -79,15 +85,16 @@ func conditionsOfType(status jsontree.Object, conditionType string) []jsontree.O
 	return matches
 }
 
-// hasStoredValue reports whether the write leaves this field as it is stored.
+// hasStoredValue reports whether the value being written is the one that is already stored.
 func (f conditionField) hasStoredValue() bool {
 	return slices.ContainsFunc(f.stored, func(stored jsontree.Object) bool {
 		return reflect.DeepEqual(stored[f.name], f.condition[f.name])
 	})
 }
 
-// transitionTime returns the stored time if the condition's status is unchanged, or else the
-// current time. Using a new time for every write would trigger an endless series of reconciles.
+// transitionTime chooses a lastTransitionTime for a condition that lacks one: the stored time if
+// the condition's status is unchanged, and otherwise the current time. Using a new time for every
+// write would trigger an endless series of reconciles.
 func (f conditionField) transitionTime() string {
 	for _, stored := range f.stored {
 		storedTime := jsontree.StringAt(stored, "lastTransitionTime")
@@ -99,12 +106,13 @@ func (f conditionField) transitionTime() string {
 }
 
 // repairRejected sets fields to values that the metav1.Condition schema allows, and reports whether
-// it changed any. It never touches a condition's type or status, which would change its meaning.
-// Nor does it add a time to a new condition, because that mistake is not caused by an upgrade and
-// the error already explains it.
+// it changed any. Two mistakes are left alone:
+//   - An invalid type or status, because changing either would change the condition's meaning.
+//   - A missing time on a new condition. That is a bug in the reconciler rather than the result of
+//     an upgrade, and the error already explains it.
 //
-// A changed reason or message must get the same value as in normalizeChanged, or SaveStatus and
-// Status would keep overwriting each other.
+// Reasons and messages must be repaired exactly as in normalizeChanged, or SaveStatus and Status
+// would keep overwriting each other's values.
 func repairRejected(fields []conditionField) (changed bool) {
 	for _, f := range fields {
 		reason := jsontree.StringAt(f.condition, "reason")

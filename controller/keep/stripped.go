@@ -12,9 +12,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// A strippedCache is a cache whose GetInformer returns a metadata informer that strips annotations,
-// because an annotation can contain the data of a Secret. TrackReads uses the same informer to
-// watch objects that were read from the API server, so the two share one watch.
+// A strippedCache lets ReleaseAbandoned watch Secrets without holding their contents in memory.
+// Watching only metadata is not enough, because an annotation can contain a copy of the Secret's
+// data, so GetInformer returns a metadata informer that also strips annotations. TrackReads uses
+// the same informer for objects that were read from the API server, so the two share one watch.
 type strippedCache struct{ cache.Cache }
 
 // informerFeed is implemented by the extension.Feed of package cache. ok is false if the stripped
@@ -31,7 +32,7 @@ func (c strippedCache) GetInformer(ctx context.Context, obj client.Object, opts 
 		return c.Cache.GetInformer(ctx, obj, opts...)
 	}
 
-	// Describing the read as live selects the stripped informer.
+	// The cache picks the stripped informer for reads that bypass it, so describe this one as Live.
 	feed, err := wherryCache.FeedOf(ctx, extension.Read{
 		Kind: obj.GetObjectKind().GroupVersionKind(),
 		Into: obj,

@@ -14,9 +14,10 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// FinalizerUsing puts a finalizer on a used object (such as a Secret) on behalf of its user (such
-// as a Database). The finalizer names the user, so that people and ReleaseAbandoned can find it. It
-// is stored in clusters, so its format must not change:
+// This file builds and parses the finalizer that FinalizerUsing adds. When a Database's cleanup
+// needs a Secret, we call the Database the user and the Secret the used object. The finalizer goes
+// on the Secret and names the Database, so that people and ReleaseAbandoned can tell what is
+// holding the Secret. It is stored in clusters, so its format must not change:
 //
 //	NAME.NAMESPACE.wherry.dev/used-by-KIND-USER-PURPOSE
 //
@@ -27,8 +28,8 @@ const (
 	maxKindName  = 37 // keeps the part after the slash within 63 characters
 )
 
-// usedBy returns the finalizer that user puts on an object needed by the cleanup for ownFinalizer.
-// kind is the user's kind.
+// usedBy returns the finalizer to put on a used object. kind and user identify the user, and
+// ownFinalizer is the user's own finalizer, whose cleanup needs the object.
 func usedBy(kind schema.GroupKind, user client.ObjectKey, ownFinalizer string) string {
 	purpose := sha256.Sum256([]byte(ownFinalizer))
 	return fmt.Sprintf("%s%x", usedByPrefix(kind, user), purpose[:4])
@@ -50,8 +51,9 @@ func usedByPrefix(kind schema.GroupKind, user client.ObjectKey) string {
 	return fmt.Sprintf("%s/used-by-%.*s-%x-", domain, maxKindName, strings.ToLower(kind.Kind), sum[:4])
 }
 
-// userOf returns the user that finalizer names. found is false unless the finalizer was made by
-// usedBy for a user of the given kind, and contains the user's name.
+// userOf is the inverse of usedBy: it extracts the user's name and namespace from finalizer. found
+// is false unless usedBy made the finalizer for a user of the given kind and could fit the name
+// into it.
 func userOf(finalizer string, kind schema.GroupKind) (user client.ObjectKey, found bool) {
 	names, _, found := strings.Cut(finalizer, "."+usedByDomain+"/")
 	if !found {
