@@ -25,7 +25,8 @@ import (
 // no access to Secrets.
 func (c *child) failure(err error) error {
 	if c.Kind == kinds.Secret && c.manifest != nil {
-		// Admission also sees the stored values, which can differ from the desired ones.
+		// Redact the stored values too. They can differ from the desired ones, and an admission error may
+		// quote either.
 		stored, _ := jsontree.Of(c.lastRead) // what the server has sent can be encoded
 		err = rejection.WithoutValues(err, c.manifest.Object, stored)
 	}
@@ -37,7 +38,7 @@ func conflict(id ownership.ID) error {
 	return conflictBecause(id, errors.New("the object has been modified"))
 }
 
-// conflictBecause returns a conflict whose message ends with that of cause.
+// conflictBecause is like conflict, but uses cause as the explanation in the message.
 func conflictBecause(id ownership.ID, cause error) error {
 	return apierrors.NewConflict(schema.GroupResource{Group: id.Kind.Group, Resource: id.Kind.Kind}, id.Key.Name, cause)
 }

@@ -82,8 +82,8 @@ func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructu
 	return c.manifest.UpdateBody(current, c.writer.fieldOwner, state.NeedsLock())
 }
 
-// lockFor returns the resourceVersion that an apply over current must require even if its body has
-// none, or noLock.
+// lockFor returns the precautionary lock for an apply over current: either its resourceVersion or
+// noLock.
 //
 // The lock matters because the garbage collector may have just orphaned the child by removing its
 // reference to a deleted owner. An unlocked apply would restore that reference and get the child
@@ -136,8 +136,8 @@ func (a *attempt) applyInPlace(ctx context.Context, current client.Object, body 
 	return err
 }
 
-// markWithoutApply turns current into a child with the Once rule. Because its content is never
-// updated, only the labels and owner reference are written, and a Job's TTL is removed.
+// markWithoutApply makes an existing object a child with the Once rule. Once forbids updating its
+// content, so only the labels and owner reference are written, except that a Job's TTL is removed.
 func (c *child) markWithoutApply(ctx context.Context, current client.Object) error {
 	if c.Kind == kinds.Job {
 		// An earlier release of the operator may have set a TTL. Remove it, or the finished Job

@@ -13,14 +13,15 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// This file handles fields that the server fills in when it creates an object, and does not
-// recompute when the object changes.
+// This file handles two fields that the server fills in when it creates an object, but does not
+// recompute on an update: a NetworkPolicy's policyTypes and a Service's clusterIP.
 
 // policyTypes is the path of a NetworkPolicy's policyTypes field.
 var policyTypes = []string{"spec", "policyTypes"}
 
-// addPolicyTypes sets a NetworkPolicy's policyTypes to the server's default, unless the program has
-// set the field. Sending the default keeps it up to date when egress rules are added or removed.
+// addPolicyTypes computes a NetworkPolicy's policyTypes as the server would, unless the operator
+// has set the field. If we left it to the server, the value would go stale when egress rules are
+// later added or removed.
 func (m *Manifest) addPolicyTypes() {
 	spec, _ := m.Object["spec"].(jsontree.Object)
 	types, isList := spec["policyTypes"].([]any)
@@ -38,9 +39,9 @@ func (m *Manifest) addPolicyTypes() {
 	}
 }
 
-// StaysHeadless reports whether the Service current is headless although the manifest expects the
-// server to allocate a cluster IP. The server would accept the apply, but leave the Service
-// headless.
+// StaysHeadless reports whether current is a headless Service that the manifest wants to have a
+// cluster IP. Callers must detect this themselves, because the server would accept the apply but
+// leave the Service headless.
 func (m *Manifest) StaysHeadless(current client.Object) bool {
 	var clusterIP string
 	switch current := current.(type) {

@@ -9,12 +9,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ReasonSent is the condition's reason while a creation is pending. Any other reason on an Unknown
-// condition means that the creation failed with a Stalled error with that reason.
+// ReasonSent is the condition's reason while a creation is pending. If the creation fails with a
+// Stalled error, the condition stays Unknown but takes that error's reason instead.
 const ReasonSent = "Sent"
 
-// State is the state of an external resource, as recorded in the condition of keep.External. The
-// comment on each value starts with the status of that condition.
+// State is what is known about an external resource, such as a cloud database, from earlier
+// reconciles. keep.External records it in a status condition, and the comment on each value starts
+// with that condition's status. CreateWait is the longest that a new resource can take to appear in
+// lookups.
 type State int
 
 const (
@@ -92,7 +94,8 @@ const (
 	WriteOff               // log that nothing was deleted, and set the condition to False
 )
 
-// A Case holds the inputs of a decision.
+// A Case holds everything that determines the next Action: the recorded state, the result of the
+// latest lookup, and the options.
 type Case struct {
 	State            State
 	Lookup           Lookup
@@ -113,8 +116,9 @@ func (c Case) OnEnsure() Action {
 	case c.Lookup == Found && c.State.needsConfirmation():
 		return Confirm
 	case c.Lookup == Found:
-		// Deliberately leave the Deleted state unchanged. The accepted deletion may still finish, and the
-		// resource must not then be reported as Lost.
+		// Deliberately leave the Deleted state unchanged. The provider may still complete the deletion
+		// that it accepted, and if the condition were True by then, the resource could be reported as
+		// Lost.
 		return Done
 	case c.State == Rejected:
 		return Stall
@@ -128,8 +132,9 @@ func (c Case) OnEnsure() Action {
 	return Create
 }
 
-// DeleteNeedsLookup reports whether the result of OnDelete depends on c.Lookup. If it does not, the
-// result is Done.
+// DeleteNeedsLookup reports whether the caller must look up the resource before calling OnDelete.
+// The lookup is unnecessary for a retained resource with no pending creation, for which the action
+// is always Done.
 func (c Case) DeleteNeedsLookup() bool { return !c.Retain || c.State.isPending() }
 
 // OnDelete returns the action for keep.External.Delete.

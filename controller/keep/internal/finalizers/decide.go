@@ -16,7 +16,8 @@ const (
 	Remove                // remove the finalizer
 )
 
-// Own is the state of an object whose reconciler calls keep.Finalizer.
+// Own is the input for deciding about an object's own finalizer, the one that keep.Finalizer
+// manages.
 type Own struct{ Deleting, HasFinalizer bool }
 
 // OnReconcile returns the action for the object's own finalizer.
@@ -32,9 +33,9 @@ func (o Own) OnReconcile() Action {
 	return Add
 }
 
-// Use describes whether a user (such as a Database) uses a given object (such as a Secret), as far
-// as this process knows. The user's finalizer on the object proves nothing, because copies of the
-// object carry it too.
+// Use describes whether one object (the user, such as a Database) depends on another (such as a
+// Secret), judging by the keep.FinalizerUsing calls that this process has seen. Finding the
+// Database's finalizer on a Secret is no proof, because copies of the Secret carry it too.
 type Use int
 
 const (
@@ -43,8 +44,8 @@ const (
 	UsesOther            // the user has asked only for other objects
 )
 
-// Used is the state of the used object during a keep.FinalizerUsing call for a user that is not
-// being deleted.
+// Used is the input for deciding about the finalizer on the Secret (the used object) that was
+// passed to keep.FinalizerUsing. It applies while the user is not being deleted.
 type Used struct {
 	Exists, Deleting, HasFinalizer bool
 	Earlier                        Use // what was known before this call
@@ -65,7 +66,8 @@ func (u Used) OnReconcile() Action {
 	return Keep
 }
 
-// Deleted is the state of a terminating object that still has a user's finalizer.
+// Deleted is the input for keep.ReleaseAbandoned's decision about a terminating Secret that still
+// has a user's finalizer.
 type Deleted struct {
 	UserExists bool
 	Use        Use

@@ -32,15 +32,16 @@ type Hold struct {
 	Kind      schema.GroupKind
 }
 
-// Memory records which objects each user has asked for in this process, to distinguish them from
-// copies with the same finalizer. It is safe for concurrent use.
+// Memory remembers which objects were passed to keep.FinalizerUsing in this process. For example,
+// it knows which Secret a Database (the user) depends on, which the finalizer alone cannot show
+// because copies of the Secret carry it too. It is safe for concurrent use.
 type Memory struct {
 	mu    sync.Mutex // makes the read and write in Note atomic
 	holds *lru.Cache // maps Hold to asked; has its own lock
 }
 
-// asked records the objects that one generation of a user has asked for. It is immutable once it is
-// stored.
+// asked lists the objects that were passed to keep.FinalizerUsing for one generation of a user. It
+// is immutable once it is stored.
 type asked struct {
 	generation int64
 	names      map[string]string // the name of the used object in each namespace
@@ -57,8 +58,8 @@ func (m *Memory) get(h Hold) asked {
 	return entry
 }
 
-// Note records that the given generation of the user uses the object. It discards what was recorded
-// for any other generation.
+// Note records that the user depends on used as of the given generation. It discards what was
+// recorded for any other generation.
 func (m *Memory) Note(h Hold, generation int64, used metav1.Object) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

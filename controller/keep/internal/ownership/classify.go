@@ -9,8 +9,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// This file finds out who owns the stored object that has a child's name. A child carries up to
-// three marks:
+// This file finds out who owns the stored object that has a child's name, so that we never
+// overwrite or delete someone else's object. The evidence is up to three pieces of metadata, which
+// we call marks:
 //
 //   - The controller reference identifies the owner by UID. A retained child has none, because it
 //     must outlive the owner. Neither does a child that is Elsewhere (outside the owner's
@@ -69,8 +70,8 @@ const (
 	ForeignLabel
 )
 
-// Stored holds the facts about a stored object that the decisions depend on. The zero value means
-// that there is no object.
+// Stored summarizes a stored object for the methods of Case, which decide what to do with it. The
+// zero value means that there is no object.
 type Stored struct {
 	Class            Class
 	Terminating      bool // the object is being deleted
@@ -172,8 +173,9 @@ func (m storedMarks) classByLabels() Class {
 	}
 }
 
-// isFormerChild reports whether the object was written as this child, but not by this set. The
-// evidence is a matching OwnerLabel or, without that label, a sole reference to the owner.
+// isFormerChild reports whether the object was created for this owner under the child's name, but
+// is not labeled as a member of this set. The evidence is a matching OwnerLabel or, if there is no
+// OwnerLabel, that the owner is its only owner.
 func (m storedMarks) isFormerChild() bool {
 	if m.isInSet() {
 		return false
@@ -187,7 +189,8 @@ func (m storedMarks) isFormerChild() bool {
 	return m.refersToOwner() && len(m.references) == 1
 }
 
-// areCompleteFor reports whether the object has exactly the marks that a child of its class gets.
+// areCompleteFor reports whether an Owned or Retained object has exactly the labels and owner
+// reference that it should. It is false for any other class.
 func (m storedMarks) areCompleteFor(class Class) bool {
 	if class != Owned && class != Retained {
 		return false
@@ -222,9 +225,10 @@ func (m storedMarks) isNewToSet() bool {
 	case m.child.Owner.Set, RetainedSet:
 		return false
 	default:
-		// The label was computed from another set's name or another owner's UID. If this owner controls
-		// the object, the label comes from another set or was inherited from the owner's labels.
-		// Otherwise this set may have applied the object for an earlier owner, so it is not new.
+		// The label belongs to another set name or another owner UID. If this owner controls the object,
+		// the label came from another of its sets or was copied from the owner's own labels, so the
+		// object is new to this set. Otherwise, this set may have applied it for an earlier owner of the
+		// same name.
 		return m.isControlledByOwner()
 	}
 }

@@ -23,9 +23,10 @@ import (
 
 // These names are stored in clusters, as are the hashes in the labels, so neither may change.
 const (
-	// SetLabel is used to list a set: the children of one owner and FieldOwner. It does not prove
-	// ownership, because other controllers copy labels. Its name is "wherry.dev/children". Package
-	// testcontract declares the names that the library writes and operatortest looks for.
+	// SetLabel is the "wherry.dev/children" label. It is used to list a set, which consists of the
+	// children that one owner applies with one FieldOwner. It does not prove ownership, because other
+	// controllers copy labels. The name is declared in package testcontract because operatortest looks
+	// for it too.
 	SetLabel = testcontract.ChildrenLabel
 
 	// OwnerLabel identifies the owner of a child that has no controller reference.
@@ -126,8 +127,8 @@ func (o *Owner) isNamedBy(ref metav1.OwnerReference) bool {
 	return ref.Name == o.Key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == o.Kind
 }
 
-// A Child identifies an existing or desired child of an owner. It extends the ID with the facts
-// that depend on that owner. Create one with [Owner.Child].
+// A Child identifies an existing or desired child of an owner. Besides the ID, it holds the values
+// that depend on the owner. Create one with [Owner.Child].
 type Child struct {
 	ID
 	Owner *Owner

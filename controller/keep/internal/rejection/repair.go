@@ -50,12 +50,16 @@ func DropEmptied(object jsontree.Object, path string, fields []string) {
 // wholeSpecs are the names of the fields that are or contain a whole spec.
 var wholeSpecs = []string{"spec", "template", "jobTemplate"}
 
-// RepairPaths returns the paths to pass to Reset after an apply has failed with err. Each is the
-// path, without list indexes, of the object or list that encloses a rejected field.
+// RepairPaths determines which parts of a stored object to reset after an apply failed with err. A
+// field is often rejected because it conflicts with a sibling that someone else set, such as a
+// second handler in a probe, so each path leads to the object or list that encloses a rejected
+// field. The paths have no list indexes, and are meant for Reset.
 //
-// It returns nil unless all paths are inside the spec of a built-in kind that holds no data. It
-// also returns nil if a path is a whole spec, such as that of a pod template, because resetting it
-// would remove unrelated settings that others have made. A PodDisruptionBudget is the exception.
+// It returns nil if a repair would be unsafe:
+//   - The kind is not built in, or holds data.
+//   - A path is outside the spec.
+//   - A path is a whole spec, such as that of a pod template, so resetting it would remove
+//     unrelated settings that others have made. A PodDisruptionBudget's spec is exempt from this.
 func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	switch {
 	case !kinds.IsBuiltIn(kind) || kinds.HoldsData(kind):
@@ -83,9 +87,10 @@ func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	return paths
 }
 
-// Reset returns stored with the value at path replaced by the one in desired. It leaves a value
-// alone if it is missing on either side, or already contains all that is desired. Reset may modify
-// both arguments.
+// Reset undoes other people's changes to one part of an object. It returns stored with the value at
+// path replaced by the one in desired, apart from the restrictions that withRestrictions preserves.
+// It leaves a value alone if it is missing on either side, or already contains everything that is
+// desired. Reset may modify both arguments.
 func Reset(desired, stored any, path []string) any {
 	if desired == nil || stored == nil || jsontree.Contains(stored, desired) {
 		return stored
@@ -149,9 +154,11 @@ func keepLimits(desired, stored, limits jsontree.Object) {
 	}
 }
 
-// resetItems is Reset for lists. It pairs the items by name, and keeps stored items that have no
-// partner. If path is empty, the list itself is being reset: unpaired stored items without a name
-// are then dropped, and unpaired desired items are appended.
+// resetItems is Reset for lists. It pairs desired and stored items by name and resets each pair.
+// Stored items without a partner, such as an injected sidecar, are kept.
+//
+// If path is empty, the list itself is being reset. Stored items that have neither a partner nor a
+// name are then dropped, and desired items without a partner are appended.
 func resetItems(desired, stored []any, path []string) (items []any) {
 	for _, item := range stored {
 		name := jsontree.StringAt(item, "name")
