@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// A layout maps each comment block in a file to what it describes, following controller-gen's
-// rules.
+// A layout works out which type or field each comment block in a Go file belongs to. It follows
+// controller-gen's rules, so that the checks see a marker where controller-gen sees it.
 type layout struct {
 	file  *ast.File
 	code  string

@@ -16,9 +16,11 @@ const (
 )
 
 var (
-	// notReplaced matches the markers that stay in effect when another of the same name follows.
+	// notReplaced matches the markers that may be repeated, so that a later one does not replace an
+	// earlier one.
 	notReplaced = regexp.MustCompile(`(XValidation|OneOf|listMapKey|printcolumn|selectablefield|metadata|interfaces|root)$`)
-	// resetArgument matches the arguments that a later resource marker resets even by omitting them.
+	// resetArgument matches the arguments of +kubebuilder:resource that are lost if a later resource
+	// marker does not repeat them.
 	resetArgument = regexp.MustCompile(`(scope|shortName|categories)\s*=\s*(\{.*?\}|[^,]*)`)
 	// listItem matches an item of a marker's list, which is written as a;b or as {a,b}.
 	listItem = regexp.MustCompile(`[\w.-]+`)
@@ -26,7 +28,8 @@ var (
 	unquote = strings.NewReplacer(`"`, "", "`", "").Replace
 )
 
-// overridden returns a warning if a later marker overrides m, and otherwise "".
+// overridden returns a warning if m has no effect because the same declaration repeats the marker
+// further down with another value. Otherwise it returns "".
 func overridden(m *marker) string {
 	if m.owner == nil || m.Value == "" || slices.Contains(m.Places, "package") {
 		return ""

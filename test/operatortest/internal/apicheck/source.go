@@ -16,7 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/spelling"
 )
 
-// A source holds the markers and the named types of a project.
+// A source holds what the checks need from a project's Go files: the controller-gen markers and the
+// named types.
 type source struct {
 	markers []*marker
 	types   map[typeName]*declaration
@@ -25,7 +26,8 @@ type source struct {
 // A typeName identifies a type by its package's directory and its name.
 type typeName struct{ dir, name string }
 
-// A marker is one use of a marker in a Go file.
+// A marker is one controller-gen marker, such as +kubebuilder:default=1, along with where it
+// appears.
 type marker struct {
 	spelling.Marker
 	file string

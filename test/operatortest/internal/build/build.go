@@ -36,14 +36,15 @@ func New(p *project.Project, tempDir string, coverage Coverage) *Builder {
 // File returns the path of the latest binary, which may be relative to the project.
 func (b *Builder) File() string { return b.executable.file }
 
-// IsStale reports whether more API groups have been found missing since the latest build.
+// IsStale reports whether the operator needs a rebuild, because its scheme has been found to lack
+// more API groups since the latest build.
 func (b *Builder) IsStale() bool { return len(b.MissingGroups()) > len(b.executable.added) }
 
 // An executable is a build of the operator.
 type executable struct {
-	// file is the binary's path, relative to the project. The binary stays there so that go build
-	// relinks it only after a change. For a migrated project, which may ship the contents of its bin
-	// directory, file is an absolute path in the temporary directory instead.
+	// file is the binary's path, relative to the project. It is kept in the project's bin directory so
+	// that go build relinks it only after a change. A migrated project may ship the contents of that
+	// directory, so its binary gets an absolute path in the temporary directory instead.
 	file string
 
 	// added holds the API groups that this build adds to the project's own scheme.

@@ -1,8 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package celrule guesses from the text of a CEL validation rule whether it forbids false or 0. It
-// does not evaluate rules, because that would make every project depend on CEL.
+// Package celrule guesses from the text of a CEL validation rule whether it forbids false or 0.
+// CheckConversion uses this to avoid testing values that no user could write. The package does not
+// evaluate rules, because that would make every project depend on CEL.
 package celrule
 
 import (
@@ -12,8 +13,8 @@ import (
 )
 
 var (
-	// guards match the idioms that stop a condition from reading an absent field. Each captures the
-	// field and the condition.
+	// guards match the idioms that make a condition apply only if a field is present, such as
+	// "!has(self.a) || self.a > 0". Each captures the field and the condition.
 	guards = []*regexp.Regexp{
 		regexp.MustCompile(`^!has\(([\w.]+)\) ?\|\|(.*)$`),
 		regexp.MustCompile(`^!has\(([\w.]+)\) ?\? ?true ?:(.*)$`),
@@ -34,9 +35,12 @@ var (
 // MayForbidZero reports whether a rule on a Boolean or a number may forbid false or 0.
 func MayForbidZero(rule string) bool { return len(restrictions(rule)) > 0 }
 
-// MayForbidZeroIn is like MayForbidZero, but for a rule on an enclosing object. isField receives
-// paths such as "self.a.b", without list indexes or map keys. Only conditions on that field alone
-// count, because a condition that relates several fields usually allows false or 0 in some objects.
+// MayForbidZeroIn is like MayForbidZero, but for a rule on an object that encloses the field.
+// isField reports whether a path in the rule, such as "self.a.b", refers to that field. Paths have
+// no list indexes or map keys.
+//
+// Only conditions on that field alone count, because a condition that relates several fields
+// usually allows false or 0 in some objects.
 func MayForbidZeroIn(rule string, isField func(path string) bool) bool {
 	return slices.ContainsFunc(restrictions(rule), func(condition string) bool {
 		path, ok := onlyField(condition)
@@ -54,8 +58,8 @@ func Involves(rule string, isField func(path string) bool) bool {
 	return false
 }
 
-// Equates reports whether one condition reads both fields and is a comparison with == or !=, such
-// as "self.tls == has(self.secret)".
+// Equates reports whether the rule ties two fields together with == or !=, as in "self.tls ==
+// has(self.secret)". isField and isOther recognize the paths of the two fields.
 func Equates(rule string, isField, isOther func(path string) bool) bool {
 	for _, condition := range restrictions(rule) {
 		isEquation := equation.MatchString(blankParentheses(condition))

@@ -11,10 +11,10 @@ import (
 // reserveConversions adds a conversion webhook to each single-version CRD whose CA is injected by
 // cert-manager. With only one version, the API server never calls the webhook.
 //
-// Its purpose is to allow a rollback to this release from a later one with two versions. By then
-// cert-manager owns the CRD's caBundle field, so Helm's server-side apply leaves the field in
-// place. Without a webhook to go with the caBundle, the API server would reject the CRD, but Helm
-// would still roll back the operator.
+// The webhook makes it possible to roll back to this release from a later one whose CRD has two
+// versions. By then cert-manager owns the CRD's caBundle field, so Helm's server-side apply leaves
+// that field in place. If the rolled-back CRD had a caBundle but no webhook, the API server would
+// reject it. Helm would still roll back the operator, leaving the old operator with the new CRD.
 func (in *installer) reserveConversions() error {
 	for _, crd := range in.ofKind(crdKind) {
 		needsNoConversion := len(find(crd.Object, "spec.versions")) == 1 && find(crd.Object, "spec.conversion") == nil

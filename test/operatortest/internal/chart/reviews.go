@@ -16,8 +16,9 @@ import (
 // Role cannot permit them. Listing them would only prevent a namespace admin from creating the
 // Role, because RBAC lets users grant only the permissions that they hold.
 //
-// Other cluster-scoped resources are kept. Some, such as namespaces, do have an effect in a Role.
-// For the rest, the API server's error tells the admin that the operator would lack a permission.
+// Rules for other cluster-scoped resources are kept. Some of them, such as namespaces, do have an
+// effect in a Role. For the rest, the error from creating the Role usefully tells the admin that
+// the operator would lack a permission.
 func removeReviews(rule fields) (needed bool) {
 	isOtherGroup := func(group string) bool {
 		return group != "authentication.k8s.io" && group != "authorization.k8s.io"
@@ -34,8 +35,8 @@ func removeReviews(rule fields) (needed bool) {
 	return len(resources) > 0
 }
 
-// grantsRights reports whether any role in the installer permits writing Roles or RoleBindings.
-// Such an operator must keep its rules for reviews, because RBAC requires it to hold every
+// grantsRights reports whether any role in the installer permits writing Roles or RoleBindings. If
+// so, removeReviews must not be applied, because RBAC requires the operator to hold every
 // permission that it grants, even one that has no effect in a Role.
 func (in *installer) grantsRights() bool {
 	for _, role := range slices.Concat(in.ofKind("ClusterRole"), in.ofKind("Role")) {

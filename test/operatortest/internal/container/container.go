@@ -24,7 +24,8 @@ type Options struct {
 	WithoutLeaderElection bool
 }
 
-// A Container is the operator's container with the user's Options applied.
+// A Container is the operator's container from the manifests, with the user's Options applied. It
+// supplies the command line for running the operator as a local process.
 type Container struct {
 	project   *project.Project
 	options   Options
@@ -76,8 +77,9 @@ func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []stri
 	return append(args, c.options.Args...), env
 }
 
-// StrayArgumentHint returns a possible reason why a probe got no response, or "". Operators from
-// before 0.17.0 ignore every flag after a positional argument, including the probe address.
+// StrayArgumentHint returns a hint to append to the error of a readiness probe that got no
+// response, or "" if it has none. Operators generated before 0.17.0 ignore every flag after a
+// positional argument. That includes the probe address, so the operator listens on the wrong port.
 func (c *Container) StrayArgumentHint(probeErr error) string {
 	_, isUnreachable := errors.AsType[*url.Error](probeErr)
 	isFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") }

@@ -27,8 +27,8 @@ func parseOverrides(entries []string) (variables, error) {
 		overrides[name] = value
 	}
 
-	// Drop this override, so that it cannot select another cluster even through $(KUBECONFIG) in an
-	// argument.
+	// Never let Env set KUBECONFIG. Even if the variable itself is overwritten later, a $(KUBECONFIG)
+	// in an argument could point the operator at another cluster.
 	delete(overrides, "KUBECONFIG")
 	return overrides, nil
 }

@@ -13,7 +13,8 @@ import (
 	"k8s.io/client-go/util/cert"
 )
 
-// A keyPair is a candidate certificate chain and private key in PEM. It is not necessarily valid.
+// A keyPair is a certificate chain and a private key in PEM that may be the operator's serving
+// certificate. It may also be arbitrary data, so check it with isTrustedBy.
 type keyPair struct {
 	chain, key []byte
 	secret     map[string][]byte // all values of the Secret that has them, or nil

@@ -18,8 +18,10 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
-// simulateOwnCA stands in for the chart, Job or OLM that would inject the webhooks' CA. If the
-// operator later injects a different CA, SyncCertificate switches to the matching certificate.
+// simulateOwnCA provides the webhooks' certificate for a migrated project that does not use
+// cert-manager. In a real cluster, a chart, a Job or OLM would do that, but none of them runs in a
+// test. If the operator later injects a CA of its own, SyncCertificate switches to the matching
+// certificate.
 func (i *Installer) simulateOwnCA() error {
 	if !i.project.HasOwnCA {
 		return nil
@@ -36,8 +38,8 @@ func (i *Installer) simulateOwnCA() error {
 		return err
 	}
 
-	// Don't inject our CA if the operator issues its own certificate, or the operator could count
-	// as ready just before it replaces that CA.
+	// If the operator issues its own certificate, leave the caBundle empty. With a stand-in CA, the
+	// operator could appear ready just before it replaces that CA.
 	if i.project.OperatorFillsSecret() {
 		_, _ = fmt.Fprintln(i.options.Log, "The Secret for the certificate is empty, so the operator must fill it and inject its CA.")
 		return nil
@@ -54,8 +56,9 @@ func (i *Installer) simulateOwnCA() error {
 	return nil
 }
 
-// WithStandInCA describes the webhook configurations and CRDs that still carry the CA that Install
-// injected in place of a chart, a Job or OLM.
+// WithStandInCA returns the kind and name of each webhook configuration and CRD that still carries
+// the CA that Install injected in place of a chart, a Job or OLM. In other words, the operator has
+// not injected its own CA into them.
 func (i *Installer) WithStandInCA(ctx context.Context) (sets.Set[string], error) {
 	descriptions := sets.New[string]()
 	if i.standInCA == nil {
@@ -74,9 +77,10 @@ func (i *Installer) WithStandInCA(ctx context.Context) (sets.Set[string], error)
 	return descriptions, nil
 }
 
-// SyncCertificate stands in for the kubelet when the operator has injected its own CA. It looks for
-// a certificate that the webhooks trust and copies it to CertDir, from which the operator serves.
-// It returns nil if there is no such certificate yet.
+// SyncCertificate keeps the certificate that the operator serves in step with a CA that the
+// operator injected itself. In a real cluster, the kubelet would update the mounted Secret. Here,
+// SyncCertificate looks for a certificate that the webhooks trust and copies it to CertDir. It is
+// not an error if there is none yet.
 func (i *Installer) SyncCertificate(ctx context.Context) error {
 	webhooks, err := i.Webhooks(ctx)
 	if err != nil {

@@ -25,7 +25,8 @@ const (
 	simulatedProvisioner = "wherry.dev/simulated"
 )
 
-// adaptPVC adjusts a PVC from test/prerequisites so that it binds here, or warns that it will not.
+// adaptPVC adjusts a PVC from test/prerequisites, which may have been exported from another
+// cluster, so that it can bind in this one. If it cannot, adaptPVC logs a warning.
 func (i *Installer) adaptPVC(object *unstructured.Unstructured) {
 	pvc := project.As[corev1.PersistentVolumeClaim](object)
 	volume := pvc.Spec.VolumeName

@@ -32,8 +32,9 @@ var admissionKinds = []string{
 	"ValidatingAdmissionPolicyBinding",
 }
 
-// A reinstall applies the manifests to a cluster with a data directory, which may still contain the
-// objects of an earlier run.
+// A reinstall applies the manifests to a cluster that keeps its data between runs, as with make
+// run. The cluster may still contain the webhooks and CRDs of an earlier run, which can get in the
+// way of the new manifests.
 type reinstall struct {
 	installer *Installer
 
@@ -128,7 +129,8 @@ func (r *reinstall) reportOldCRDs(ctx context.Context) error {
 func (r *reinstall) apply(ctx context.Context, object *unstructured.Unstructured) error {
 	err := r.installer.applyWithRetry(ctx, object, r.isFromRemovedAdmission)
 
-	// The stored CRD may have a conversion webhook that the manifests have since dropped.
+	// The stored CRD may have a conversion webhook that the manifests no longer have. An apply cannot
+	// remove it, so replace the spec and try again.
 	if apierrors.IsInvalid(err) && lacksConversion(object) && strings.Contains(err.Error(), "spec.conversion") {
 		if err = r.replaceSpec(ctx, object); err == nil {
 			err = r.installer.apply(ctx, object)
@@ -175,9 +177,9 @@ func (r *reinstall) replaceSpec(ctx context.Context, crd *unstructured.Unstructu
 	return r.installer.options.Client.Patch(ctx, stored, patch)
 }
 
-// validIfNew reports whether object is valid in itself, so that it only conflicts with the stored
-// object. A dry-run create shows this, because the server returns AlreadyExists only after the
-// object has passed validation.
+// validIfNew reports whether the API server would accept object in an empty cluster, which means
+// that a failed apply was due to the object stored by an earlier run. It finds out with a dry-run
+// create, for which the server returns AlreadyExists only after the object has passed validation.
 func (r *reinstall) validIfNew(ctx context.Context, object *unstructured.Unstructured) bool {
 	strict := client.WithFieldValidation(r.installer.options.Client, metav1.FieldValidationStrict)
 	return apierrors.IsAlreadyExists(strict.Create(ctx, object.DeepCopy(), client.DryRunAll))

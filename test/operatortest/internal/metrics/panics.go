@@ -15,8 +15,9 @@ type Panics struct {
 	Reconcilers int
 	Webhooks    int // in admission webhooks
 
-	// Elsewhere is true if a predicate, an event handler or a converter has panicked. It is not a
-	// count, because the log omits repeats of these panics, so the numbers could not be compared.
+	// Elsewhere is true if a predicate, an event handler or a converter has panicked. The other fields
+	// are counts so that they can be compared with the number of panics in the log. That would not
+	// work here, because the log omits repeats of these panics.
 	Elsewhere bool
 }
 

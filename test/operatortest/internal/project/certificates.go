@@ -78,8 +78,8 @@ func SourceOfCA(objects []*unstructured.Unstructured, target *unstructured.Unstr
 	return ""
 }
 
-// ServedNames returns the DNS names in the operator's certificate, given the Certificate that
-// supplies its webhooks' CA.
+// ServedNames returns the DNS names to put into the operator's serving certificate. source is the
+// Certificate from which its webhooks take their CA.
 func (p *Project) ServedNames(source *unstructured.Unstructured) []string {
 	spec := specOfCertificate(source)
 	if spec.IsCA {
@@ -114,9 +114,10 @@ func usesCertManager(objects []*unstructured.Unstructured) bool {
 	return false
 }
 
-// mountsWebhookCertificate reports whether a workload mounts the Secret of a non-metrics
-// Certificate. That is the only link to the webhooks if kubebuilder's replacements are commented
-// out.
+// mountsWebhookCertificate reports whether a workload mounts the Secret of a Certificate that is
+// not for metrics. If the replacements in kubebuilder's kustomization are commented out, the CA
+// annotations and DNS names are missing, and that mount is the only sign that the webhooks use
+// cert-manager.
 func mountsWebhookCertificate(objects []*unstructured.Unstructured) bool {
 	isForMetrics := func(name string) bool { return strings.Contains(name, "metrics") }
 	secrets := slices.DeleteFunc(certificateSecrets(objects), isForMetrics)

@@ -77,7 +77,8 @@ func isSameDir(a, b string) bool {
 func (p *goPackage) dependsOn(importPath string) bool { return slices.Contains(p.Deps, importPath) }
 
 // isFramework reports whether the package belongs to Go, Kubernetes, controller-runtime, Wherry or
-// a flag library. Their source mentions flags without defining them for the program.
+// a flag library. The search for the operator's flags skips these packages, because their source
+// mentions flag names without defining them for the program.
 func (p *goPackage) isFramework() bool {
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(p.ImportPath+"/", prefix+"/") }
 	return p.Standard || slices.ContainsFunc([]string{"k8s.io", controllerRuntime, wherry, "github.com/spf13"}, hasPrefix)
@@ -121,7 +122,7 @@ var managerConstructors = map[string]struct{ packageName, function string }{
 // createsManager reports whether file refers to one of managerConstructors.
 func createsManager(file *ast.File) bool { return countManagers(file) > 0 }
 
-// countManagers returns how often file refers to one of managerConstructors.
+// countManagers returns how many times file refers to one of managerConstructors.
 func countManagers(file *ast.File) (count int) {
 	for _, spec := range file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value) // the parser has checked the quotes

@@ -17,12 +17,13 @@ import (
 const (
 	defaultOverlay = "config/default"
 
-	// renderAdvice begins the advice for manifests that a rehearsal cannot use as they are.
+	// renderAdvice is the start of the advice for a project whose manifests cannot be tested as they
+	// are.
 	renderAdvice = "add a target render to the Makefile that prints"
 )
 
-// obstacles collects the problems that prevent a rehearsal, so that the user sees them all at once.
-// It never contains nil.
+// obstacles collects the problems that keep a project's operator from running in a test, so that
+// the user sees them all at once. It never contains nil.
 type obstacles []error
 
 // add appends the non-nil errors in errs.
@@ -43,8 +44,10 @@ func (o obstacles) asError() error {
 	return fmt.Errorf("cannot run this project's operator:%s\nSee compat/README.md#test-the-whole-operator in Wherry's repository", &items)
 }
 
-// readMigrated finds the manifests and the main package of a migrated project. Its error lists
-// everything that prevents a rehearsal, including renderErr if the manifests could not be rendered.
+// readMigrated reads a project that was migrated from controller-runtime. Its layout is not known
+// in advance, so readMigrated has to find the operator's container and main package. The error
+// lists every problem that keeps the operator from running, including renderErr if the manifests
+// could not be rendered.
 func readMigrated(ctx context.Context, dir string, rendered rendering, renderErr error) (*Project, error) {
 	p, inManifests := readMigratedManifests(ctx, dir, rendered, renderErr)
 
@@ -134,8 +137,9 @@ func isForPrometheus(object *unstructured.Unstructured) bool {
 	return object.GroupVersionKind().Group == "monitoring.coreos.com"
 }
 
-// operatorContainer returns the name of the container that runs the operator. If none is named
-// "manager", the Deployments or else the DaemonSets must have only one main container.
+// operatorContainer returns the name of the container that runs the operator. It picks the one
+// named "manager" or, failing that, the only one that is not a known sidecar. It looks in
+// Deployments first, and then in DaemonSets.
 func operatorContainer(objects []*unstructured.Unstructured) (string, error) {
 	inDeployments, inDaemonSets := mainContainers(objects, "Deployment"), mainContainers(objects, "DaemonSet")
 	all := slices.Concat(inDeployments, inDaemonSets)
@@ -182,9 +186,9 @@ func mainContainers(objects []*unstructured.Unstructured, kind string) []string 
 	return names
 }
 
-// checkCommand returns an error if the container starts the operator through a wrapper, because the
-// rehearsal replaces the command's first word with its own build, after which the rest makes no
-// sense.
+// checkCommand returns an error if the container starts the operator through a wrapper such as sh
+// -c. A test replaces the first word of the command with the binary that it built, which would then
+// receive the wrapper's arguments.
 func checkCommand(command []string) error {
 	wrappers := []string{"sh", "bash", "ash", "env", "tini", "dumb-init"}
 	if len(command) == 0 || !slices.Contains(wrappers, path.Base(command[0])) {

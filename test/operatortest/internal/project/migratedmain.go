@@ -22,8 +22,8 @@ func findMain(packages []*goPackage, dir string, command []string) (*goPackage, 
 			"set Dir in operatortest.Options to the directory with the operator's go.mod")
 	}
 
-	// Linking the manager proves little, because other programs, such as a CLI, often do so through
-	// the API types. Look for the packages that create one.
+	// Importing the manager package proves little, because other programs, such as a CLI, often import
+	// it indirectly through the API types. Look for the packages that actually create a manager.
 	var creators []string
 	for _, p := range packages {
 		if p.findFile(createsManager) != "" {
@@ -74,8 +74,9 @@ func linksManager(p *goPackage) bool {
 	return p.dependsOn(controllerRuntime+"/pkg/manager") || p.dependsOn(wherry+"/manager")
 }
 
-// checkUsesWherry returns an error if any of the packages links a manager that the rehearsal cannot
-// adapt, because that operator would listen on all addresses and its panics would go unnoticed.
+// checkUsesWherry returns an error if any of the packages uses the manager of controller-runtime or
+// of an older Wherry. A test cannot configure those managers, so the operator would listen on all
+// addresses and its panics would go unnoticed.
 func checkUsesWherry(packages []*goPackage) error {
 	for _, p := range filter(packages, linksManager) {
 		switch {

@@ -39,7 +39,8 @@ func (p *Project) holdsCertificate(volume corev1.Volume, mountPath string) bool 
 		return true
 	}
 
-	// Without cert-manager, names are the only clue. Accept an emptyDir, which the operator may fill.
+	// Without cert-manager, go by the volume's name and path. An emptyDir counts too, because the
+	// operator may write its own certificate there.
 	canHoldKey := volume.Secret != nil || volume.EmptyDir != nil
 	return p.HasOwnCA && canHoldKey && certificateWords.MatchString(volume.Name+" "+mountPath)
 }

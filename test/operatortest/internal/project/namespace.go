@@ -43,8 +43,9 @@ func releaseNamespace(objects []*unstructured.Unstructured, container string, re
 	return metav1.NamespaceDefault // as with kubectl
 }
 
-// guessNamespace returns the namespace for which the manifests seem to have been rendered, if they
-// reveal one. A chart reveals it only where it has to be spelled out, such as in a binding's
+// guessNamespace infers the namespace for which the manifests were rendered. Even a chart that
+// leaves metadata.namespace empty must spell the namespace out in some places, such as the subjects
+// of a role binding. guessNamespace looks at the operator's workload first, and then at those
 // subjects.
 func guessNamespace(objects []*unstructured.Unstructured, container string, manifests []byte) (namespace string, ok bool) {
 	pod, found := findOperatorPod(objects, container)

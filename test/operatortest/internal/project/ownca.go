@@ -24,9 +24,12 @@ const (
 	allowDirectInjection = CertManagerGroup + "/allow-direct-injection"
 )
 
-// WithoutSourceOfCA describes the webhook configurations and CRDs that need a CA for which the
-// manifests show no source. The operator's own permissions do not count as a source, because a test
-// can observe whether it really injects a CA.
+// WithoutSourceOfCA returns the kind and name of each webhook configuration and CRD that needs a
+// CA, but would not receive one from anything in the manifests: no caBundle, no injection
+// annotation, and no Job or other workload that could set it.
+//
+// The operator itself does not count as a source even if it has the permissions, because a test can
+// observe whether it really injects a CA.
 func (p *Project) WithoutSourceOfCA() []string {
 	if !p.HasOwnCA {
 		return nil
@@ -58,7 +61,8 @@ func (p *Project) asksForCA(object *unstructured.Unstructured) bool {
 	})
 }
 
-// hasInjector reports whether the project ships a workload, such as a Job, that may change target.
+// hasInjector reports whether the project ships a workload, such as a Job, that has permission to
+// change target and so may inject its CA.
 func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
 	for _, object := range p.Objects {
 		pod := podSpecOf(object)

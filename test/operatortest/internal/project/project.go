@@ -13,8 +13,9 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// A Project holds the objects to install, and what they say about how the operator runs. It is read
-// concurrently, so make changes only to a [Project.Clone].
+// A Project describes an operator's project as a test needs it: the objects to install, and what
+// they reveal about how the operator runs. It is read concurrently, so make changes only to a
+// [Project.Clone].
 type Project struct {
 	// Dir is the project's root directory.
 	Dir string

@@ -12,10 +12,10 @@ import (
 
 // Read returns the project in dir.
 //
-// It also chooses between two ways to run the operator. If the project has everything that wherry
-// new generates (make render, ./cmd and flags for all addresses), the rehearsal passes those flags.
-// Any other project counts as migrated from controller-runtime, and is built as package testbuild
-// describes.
+// It also decides how a test will run the operator. If the project has everything that wherry new
+// generates (make render, ./cmd and flags for all addresses), the test sets the addresses with
+// those flags. Any other project counts as migrated from controller-runtime, and is built as
+// package testbuild describes.
 func Read(ctx context.Context, dir string) (*Project, error) {
 	rendered, err := makeRender(ctx, dir)
 	isMigrated := errors.Is(err, errNoRenderTarget) || !takesAddressFlags(ctx, dir)

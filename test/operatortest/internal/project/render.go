@@ -88,8 +88,9 @@ func orDefaultOverlay(ctx context.Context, dir string, rendered rendering, rende
 	}
 }
 
-// replaceEmptyOutput renders config/default after make render succeeded without any output. If the
-// target really exists, the warning or error mentions that it printed nothing.
+// replaceEmptyOutput handles a make render that succeeded but printed nothing, by rendering
+// config/default instead. If the Makefile really has a render target, the result carries a warning
+// about its empty output.
 func replaceEmptyOutput(ctx context.Context, dir, stderr string) (rendering, error) {
 	// A pattern rule or a directory named render lets make succeed without such a target.
 	if stderr == "" {

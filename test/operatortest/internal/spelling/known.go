@@ -55,8 +55,8 @@ func ParseMarker(comment string) (Marker, bool) {
 	return Marker{}, false
 }
 
-// readingsOf returns the possible names of a marker. As in controller-gen, a:b:c=1 is either the
-// marker a:b:c, or the marker a:b with the argument c.
+// readingsOf returns the names that controller-gen might read from the text of a marker. The syntax
+// is ambiguous: a:b:c=1 is either the marker a:b:c, or the marker a:b with the argument c.
 func readingsOf(marker string) []string {
 	name, _, hasValue := strings.Cut(marker, "=")
 	if i := strings.LastIndex(name, ":"); hasValue && i >= 0 {
