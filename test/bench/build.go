@@ -13,7 +13,8 @@ import (
 	"strings"
 )
 
-// A library is what a program is built on.
+// A library is the framework that a measured program is built with: controller-runtime, or Wherry
+// in one of two ways.
 type library string
 
 const (
@@ -59,7 +60,8 @@ func (b *bench) compile(name string, lib library, path string, env ...string) (*
 	return cmd.ProcessState, nil
 }
 
-// replaceModule writes a go.mod that uses compat, and returns the flags to build with it.
+// replaceModule writes a go.mod into dir that replaces controller-runtime with Wherry's compat
+// module, and returns the flags to build with it.
 func replaceModule(dir string) ([]string, error) {
 	mod, modErr := os.ReadFile("go.mod")
 	sum, sumErr := os.ReadFile("go.sum")

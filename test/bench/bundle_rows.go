@@ -25,14 +25,16 @@ const (
 	bundleBytes  = 200_000
 	// certificateBytes is the approximate size of a root certificate before PEM encoding.
 	certificateBytes = 1100
-	// projectMemoryLimit is what a new project derives from its container's limit of 128 MiB.
+	// projectMemoryLimit is the Go memory limit that a project from wherry new derives from its
+	// container's limit of 128 MiB.
 	projectMemoryLimit = "GOMEMLIMIT=128000000"
 
 	bundleTitle = "200 kB of certificates in each of 300 namespaces"
 )
 
-// measureBundle compares keep.Children with hand-written code on controller-runtime, for many
-// large children.
+// measureBundle measures an operator with many large children: it copies a ConfigMap of
+// certificates, the bundle, into hundreds of namespaces. It compares keep.Children with
+// hand-written code on controller-runtime.
 func measureBundle(b *bench, c *cluster) ([]result, error) {
 	ours, theirs := bundleWithKeep(), bundleByHand()
 	if err := copyBundleOnce(b, c, ours, theirs); err != nil {
@@ -41,7 +43,8 @@ func measureBundle(b *bench, c *cluster) ([]result, error) {
 	return compare(bundleTitle, ours.runs, theirs.runs), nil
 }
 
-// measureBundleSettings is like measureBundle, but for the other ways to read ConfigMaps.
+// measureBundleSettings is like measureBundle, but with non-default cache settings for Wherry: once
+// with the ConfigMaps stored decoded, and once without caching them at all.
 func measureBundleSettings(b *bench, c *cluster) ([]result, error) {
 	decoded, uncached, theirs := bundleWithKeep(notPacked.args...), bundleWithKeep("-uncached"), bundleByHand()
 	if err := copyBundleOnce(b, c, decoded, theirs, uncached); err != nil {
@@ -61,7 +64,8 @@ func bundleByHand() *program {
 	return &program{name: "bundle", lib: upstream, env: []string{projectMemoryLimit}}
 }
 
-// copyBundleOnce runs each operator only once, because a run writes 120 MB to the server.
+// copyBundleOnce sets up the cluster and measures each operator. It doesn't repeat the runs,
+// because each one writes 120 MB to the server.
 func copyBundleOnce(b *bench, c *cluster, operators ...*program) error {
 	if err := c.createBundleInputs(); err != nil {
 		return err
@@ -130,8 +134,8 @@ func copyBundle(b *bench, c *cluster, operator *program) error {
 	return c.verifyCopies(ctx, renewed)
 }
 
-// awaitCopies waits until the operator has copied this version of the bundle, and returns its cost
-// so far.
+// awaitCopies waits until the operator has copied this version of the bundle to all namespaces, and
+// returns the resources that it has used since it started.
 func awaitCopies(p process, bundle *corev1.ConfigMap) (probe.Figures, error) {
 	if _, err := fmt.Fprintln(p.input, bundle.ResourceVersion); err != nil {
 		return nil, err
@@ -139,7 +143,8 @@ func awaitCopies(p process, bundle *corev1.ConfigMap) (probe.Figures, error) {
 	return p.report()
 }
 
-// verifyCopies fails if the operator has left work undone, which would make it look cheap.
+// verifyCopies checks that every copy is up to date, so that an operator can't look cheap by
+// leaving work undone.
 func (c *cluster) verifyCopies(ctx context.Context, bundle *corev1.ConfigMap) error {
 	var copies corev1.ConfigMapList
 	if err := c.List(ctx, &copies, client.MatchingFields{"metadata.name": workload.BundleCopy}); err != nil {

@@ -5,8 +5,8 @@ package main
 
 import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
-// busyTable covers repeated reads and bursts of events. It shows what a busy operator pays for
-// Wherry's packing, which stores cached objects as encoded bytes.
+// busyTable measures repeated reads and bursts of events. Wherry's cache saves memory by storing
+// objects packed, as encoded bytes, and this table shows what decoding them costs a busy operator.
 var busyTable = replayedTable{
 	newReplay: newReplay,
 	units:     []probe.Unit{probe.Call, probe.Allocated},
@@ -23,7 +23,8 @@ var busyTable = replayedTable{
 	},
 }
 
-// appEventsTable covers bursts of events for a custom resource, which is sent as JSON.
+// appEventsTable measures bursts of events for a custom resource, which the server sends as JSON
+// instead of protobuf.
 var appEventsTable = replayedTable{
 	newReplay: newAppReplay,
 	units:     busyTable.units,

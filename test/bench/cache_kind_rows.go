@@ -47,8 +47,9 @@ func measureCRDs(b *bench, c *cluster) ([]result, error) {
 	return measureBothWays(b, c, "CustomResourceDefinition", notPacked, "-crds")
 }
 
-// measureBothWays runs programs/reads with Wherry's default storage for a kind and with the
-// alternative, and compares both with the same controller-runtime runs.
+// measureBothWays measures the cache for one kind, by running programs/reads with args. Wherry can
+// store a kind either packed (encoded) or decoded, so it runs twice: with its default, and with the
+// setting in other. Both are compared with the same controller-runtime runs.
 func measureBothWays(b *bench, c *cluster, title string, other *remedy, args ...string) ([]result, error) {
 	ours := &program{name: "reads", lib: compat, args: args}
 	theirs := &program{name: "reads", lib: upstream, args: args}

@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// change applies the churn for App i. Out of every five Apps, one gets a new image, one a new
-// Deployment status, and three a new pod status.
+// change makes one change to App i or its objects, to simulate the churn of a live cluster. Out of
+// every five Apps, one gets a new image, one a new Deployment status, and three a new pod status.
 func (c *cluster) change(ctx context.Context, i int) error {
 	switch i % 5 {
 	case 0:
@@ -90,7 +90,8 @@ func (c *cluster) flipReadiness(ctx context.Context, i int) error {
 	return c.Status().Update(ctx, pod, kubelet)
 }
 
-// verify fails if the operator has left work undone, which would make it look cheap.
+// verify checks that all children and statuses are up to date, so that an operator can't look cheap
+// by leaving work undone.
 func (c *cluster) verify() error {
 	ctx, cancel := c.stepContext()
 	defer cancel()

@@ -27,8 +27,9 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// cluster is an embedded API server that holds the workload. The benchmark acts as its users,
-// kubelets and controllers.
+// A cluster is the embedded API server that the measured programs run against. It is filled with
+// Apps, the benchmark's custom resource, and their Secrets and pods. No controllers or kubelets run
+// in it, so the benchmark makes their writes itself, as well as those of users.
 type cluster struct {
 	client.Client
 	apps       int
@@ -36,7 +37,8 @@ type cluster struct {
 	http       *http.Client
 	kubeconfig string
 	untouched  *envtest.Snapshot // before any operator ran
-	// stepTimeout is about ten times the duration of the longest step.
+	// stepTimeout limits each step of a measurement, such as one run of a program. It is about ten
+	// times as long as the longest step takes.
 	stepTimeout time.Duration
 }
 
@@ -92,8 +94,9 @@ func (b *bench) untouchedCluster() (*cluster, error) {
 	return c, c.reset()
 }
 
-// inOwnCluster runs a row in its own empty cluster, so that its objects don't skew the other rows.
-// The shared cluster keeps running, because refilling it would be slow.
+// inOwnCluster wraps a measurement so that it runs in an empty cluster of its own, where its
+// objects can't skew other measurements. The shared cluster keeps running meanwhile, because
+// refilling it would be slow.
 func inOwnCluster(measure func(*bench, *cluster) ([]result, error)) func(*bench) ([]result, error) {
 	return func(b *bench) ([]result, error) {
 		c, err := startCluster(filepath.Join(b.dir, "kubeconfig-own"), 15*time.Minute)
@@ -118,7 +121,7 @@ func startCluster(kubeconfig string, stepTimeout time.Duration) (*cluster, error
 			WithoutControllers:    []string{"all"}, // their CPU time would count as the server's
 		},
 	}
-	// Each App's Service needs an address.
+	// Use a large range, because each App's Service needs a ClusterIP.
 	c.env.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.0.0.0/14")
 	config, err := c.env.Start()
 	if err != nil {
@@ -159,7 +162,7 @@ func (c *cluster) stepContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), c.stepTimeout)
 }
 
-// reset undoes all changes made by operators and churn.
+// reset restores the objects to their state before any operator ran.
 func (c *cluster) reset() error {
 	ctx, cancel := c.stepContext()
 	defer cancel()

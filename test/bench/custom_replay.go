@@ -21,8 +21,9 @@ import (
 // replayedApps is the number of Apps that get a burst of events.
 const replayedApps = 500
 
-// newAppReplay returns a replay of Apps only, with a burst of their events. It copies the cluster's
-// Apps as unstructured objects, so that their JSON resembles the server's.
+// newAppReplay returns a replay (a fake API server; see replay.go) that serves a list of Apps and
+// then a burst of events for them. It copies the cluster's Apps as unstructured objects, so that
+// their JSON resembles what a real server sends.
 func newAppReplay(c *cluster) (*replay, error) {
 	ctx, cancel := c.stepContext()
 	defer cancel()
@@ -58,7 +59,7 @@ func setReadyPods(app *unstructured.Unstructured, pods int) {
 }
 
 // burstOfApps returns a watch stream that changes the status of each App in turn. The last event
-// adds an App.
+// adds an App named workload.LastOwner, which tells the measured program that the burst is over.
 func burstOfApps(apps []unstructured.Unstructured) ([]byte, error) {
 	var events bytes.Buffer
 	for i := range workload.AppBurst {
@@ -79,7 +80,7 @@ func burstOfApps(apps []unstructured.Unstructured) ([]byte, error) {
 	return events.Bytes(), nil
 }
 
-// newCRDReplay returns a replay of CustomResourceDefinitions only.
+// newCRDReplay returns a replay that serves only a list of CustomResourceDefinitions.
 func newCRDReplay(*cluster) (*replay, error) {
 	list := &apiextensionsv1.CustomResourceDefinitionList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
 	for _, crd := range crds.All() {

@@ -8,8 +8,9 @@ import (
 	"fmt"
 )
 
-// measureGrowth compares Wherry with itself at ten times the resources. It uses Apply with
-// SkipUnchangedWrites, because that exercises the most parts of the library.
+// measureGrowth shows how Wherry's costs scale, by comparing it with itself at ten times as many
+// resources. The operator uses Apply with SkipUnchangedWrites, because that exercises the most
+// parts of the library.
 func measureGrowth(b *bench) (_ []result, err error) {
 	largeSize := 10 * b.resources
 	small := &operator{lib: compat, skipsUnchanged: true}
@@ -26,9 +27,10 @@ func measureGrowth(b *bench) (_ []result, err error) {
 		return nil, err
 	}
 
-	// Run both sizes at the same time. Whenever kube-apiserver allocates a Service address, it counts
-	// all the others. This quadratic work slows down anything that shares its cores, and lasts for
-	// minutes, long enough for the machine's speed to drift.
+	// Run both sizes at the same time, so that they see the same conditions. Whenever kube-apiserver
+	// allocates a Service address, it counts all the others. In the large cluster, this quadratic work
+	// slows down anything that shares its cores, and lasts for minutes, long enough for the machine's
+	// speed to drift.
 	if err := repeatDuring(large.createObjects, small.createObjects); err != nil {
 		return nil, err
 	}
@@ -43,8 +45,8 @@ func measureGrowth(b *bench) (_ []result, err error) {
 	return large.compare(name, small), nil
 }
 
-// repeatDuring calls long once, and repeats short until long has returned or short fails. It
-// calls short at least once, and waits for both.
+// repeatDuring calls long once, and meanwhile calls short over and over until long has returned or
+// short fails. It calls short at least once, and waits for both.
 func repeatDuring(long, short func() error) error {
 	ended := make(chan error)
 	go func() { ended <- long() }()

@@ -14,8 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// newHardReplay is like newReplay, but serves many large ConfigMaps, pods spread across nodes, and
-// Apps in many namespaces.
+// newHardReplay returns the fake API server for hardTable. It is like newReplay, but serves many
+// large ConfigMaps, pods spread across nodes, and Apps in many namespaces.
 func newHardReplay(c *cluster) (*replay, error) {
 	r, err := newReplay(c)
 	if err != nil {
@@ -32,8 +32,8 @@ func newHardReplay(c *cluster) (*replay, error) {
 	return r, errors.Join(r.setDashboards(), r.setPodsOnNodes(realPods.Items), r.setTenants(realApps.Items))
 }
 
-// newMarkedReplay returns a replay of pods only. A long run of them is on one node, and another
-// carries the workload.Marked label, but the two runs barely overlap.
+// newMarkedReplay returns the fake API server for fieldAndLabelTable, which serves only pods. Many
+// of them are on node 0, and many carry the workload.Marked label, but only a few do both.
 func newMarkedReplay(c *cluster) (*replay, error) {
 	const podsOnNode, markedPods = 2700, 1500
 	const firstMarked = podsOnNode - workload.MarkedOnNode
@@ -57,7 +57,7 @@ func newMarkedReplay(c *cluster) (*replay, error) {
 	return &replay{lists: map[string][]byte{"pods": list}}, err
 }
 
-// setDashboards replaces the ConfigMaps.
+// setDashboards replaces the served ConfigMaps with many large ones.
 func (r *replay) setDashboards() (err error) {
 	list := &corev1.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
 	for i := range workload.Dashboards {
@@ -68,8 +68,8 @@ func (r *replay) setDashboards() (err error) {
 	return err
 }
 
-// setPodsOnNodes replaces the pods and their events with copies of the running samples. The first
-// pod of each node is pending.
+// setPodsOnNodes replaces the served pods and their events. The new pods are copies of samples,
+// spread evenly across nodes. The first pod on each node is pending, and the others are running.
 func (r *replay) setPodsOnNodes(samples []corev1.Pod) (err error) {
 	pods := copiesOf(samples)
 	for i := range pods {

@@ -14,7 +14,9 @@ var (
 	collectsLess = &remedy{title: fewerCollections, env: []string{fewerCollections}}
 )
 
-// hardTable covers the uses of the cache whose cost differs most from controller-runtime's.
+// hardTable measures the uses of the cache in which Wherry's cost differs most from
+// controller-runtime's. Wherry can store objects packed, as encoded bytes, so many cases get a
+// second line that shows the cost without packing.
 var hardTable = replayedTable{
 	newReplay: newHardReplay,
 	units:     []probe.Unit{probe.Heap, probe.Call, probe.Allocated},
@@ -30,7 +32,8 @@ var hardTable = replayedTable{
 	},
 }
 
-// lateHandlerTable shows the cost of packing CRDs.
+// lateHandlerTable shows what it costs to pack CRDs when a handler is added after the cache has
+// synced, so that all of them must be decoded for it.
 var lateHandlerTable = replayedTable{
 	newReplay: newCRDReplay,
 	units:     hardTable.units,

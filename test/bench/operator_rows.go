@@ -13,15 +13,16 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// style is a strategy that the operator uses for its writes.
+// A style is the way in which the measured operator, programs/operator, writes its children.
 type style struct {
 	name string
-	// wasteful styles send no-op writes, and so are also measured with SkipUnchangedWrites.
+	// wasteful is set for a style that writes even if nothing has changed. Such a style is also
+	// measured with SkipUnchangedWrites.
 	wasteful bool
 }
 
-// wastefulShare divides the number of resources for wasteful styles, which would otherwise keep the
-// server busy for minutes.
+// Wasteful styles are measured with only 1/wastefulShare of the resources, because they would
+// otherwise keep the server busy for minutes.
 const wastefulShare = 3
 
 var (
@@ -50,7 +51,7 @@ type operator struct {
 	churn   samples // changes to some Apps after a restart
 }
 
-// compare returns the results of all three phases.
+// compare compares o with other in all three phases, and labels the results with name.
 func (o *operator) compare(name string, other *operator) []result {
 	return slices.Concat(
 		compare(name+": create", o.create, other.create),
@@ -194,8 +195,9 @@ func restartInTurns(rounds int, operators ...*operator) error {
 // During churn, one in every churnShare Apps changes.
 const churnShare = 5
 
-// start runs the operator until it has reconciled all Apps, and appends the cost to startCost.
-// With churn, it then changes some Apps, and appends that cost to o.churn.
+// start starts the operator, waits until it has reconciled all Apps, and appends the cost to
+// startCost. If churn is set, it then changes some Apps and appends the cost of handling those
+// changes to o.churn. Finally, it stops the operator and verifies its work.
 func (o *operator) start(name string, startCost *samples, churn bool) error {
 	c, args := o.cluster, o.args
 	fmt.Printf("... %s: the operator on %s, with %d resources\n", name, o.lib, c.apps)

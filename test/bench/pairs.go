@@ -10,18 +10,22 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// leastPairs is how many times each library runs for a CPU time that appears in the README.
+// leastPairs is how many times each library is run to measure a CPU time that appears in the
+// README.
 const leastPairs = 5
 
-// pairs is the range of the ratio over alternating pairs of runs.
+// pairs shows how much a result varies. The two libraries run alternately, and each pair of runs
+// gives a ratio of Wherry's CPU time to controller-runtime's. pairs holds the range of these
+// ratios.
 type pairs struct {
 	Count   int     `json:"count"`
 	Lowest  float64 `json:"lowest"`
 	Highest float64 `json:"highest"`
 }
 
-// pairsOf compares the CPU times round by round. It returns the zero value for other units, or if
-// the two sides have different numbers of runs or fewer than leastPairs.
+// pairsOf returns the range of the ratios between ours and theirs, round by round. It returns the
+// zero value if u is not probe.CPU, or if the two sides have different numbers of runs or fewer
+// than leastPairs.
 func pairsOf(u probe.Unit, ours, theirs samples) pairs {
 	if u != probe.CPU || len(ours) < leastPairs || len(ours) != len(theirs) {
 		return pairs{}
@@ -34,7 +38,7 @@ func pairsOf(u probe.Unit, ours, theirs samples) pairs {
 	return pairs{Count: len(ratios), Lowest: slices.Min(ratios), Highest: slices.Max(ratios)}
 }
 
-// suffix returns the text that follows a ratio. It is empty for the zero value.
+// suffix formats the range for printing after a ratio. It returns "" for the zero value.
 func (p pairs) suffix() string {
 	if p.Count == 0 {
 		return ""

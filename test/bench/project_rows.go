@@ -23,7 +23,8 @@ const withoutDisableFor = `{"DisableFor": null}`
 // cachedSecretsRestart names the results in which both libraries cache Secrets.
 const cachedSecretsRestart = "new project, cached Secrets: restart"
 
-// projects holds the same operator in each kind of project.
+// projects holds the variants of the operator that are compared. All do the same work, but they
+// differ in how the project was scaffolded and in the library that it uses.
 type projects struct {
 	theirs      *operator // as kubebuilder writes it, on controller-runtime; it caches Secrets
 	migrated    *operator // the same code on Wherry
@@ -74,10 +75,10 @@ func (p projects) results() []result {
 	)
 }
 
-// runRound measures each project once. The migrated project restarts on the objects that
-// controller-runtime created, but the new project must create its own, because its labels and field
-// managers differ. Its variants with cached Secrets and fewer garbage collections then restart on
-// those.
+// runRound measures each project once. To save time, only two of them create their children. The
+// migrated project restarts on the objects that controller-runtime created. The new project can't
+// use those, because its labels and field managers differ, so it creates its own, and freshCached
+// and freshTuned then restart on them.
 func (p projects) runRound(churn bool) error {
 	if err := p.theirs.createAndRestart(churn); err != nil {
 		return err

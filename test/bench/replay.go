@@ -26,12 +26,13 @@ import (
 
 const (
 	replayedPods, replayedNodes = 5000, 500
-	// podOwners is the number of ReplicaSets, which are all busy in a burst.
+	// podOwners is the number of ReplicaSets that own the pods. A burst has events for all of them.
 	podOwners = 50
 )
 
-// replay serves copies of a real server's objects. It is needed because a real server cannot send
-// events as fast as a cache consumes them.
+// A replay is a fake API server that serves pre-encoded copies of a real server's objects. On
+// request, it sends a burst of watch events all at once. A real server won't do for measuring the
+// cost of events, because it cannot send them as fast as a cache consumes them.
 type replay struct {
 	lists       map[string][]byte // by resource
 	listsByPath map[string][]byte // for single namespaces; these take precedence
@@ -122,7 +123,8 @@ func copiesOf(pods []corev1.Pod) (copies []corev1.Pod) {
 	return copies
 }
 
-// burstOf returns a watch stream that changes the status of each pod in turn.
+// burstOf returns a watch stream that changes the status of each pod in turn. The last event gives
+// its pod the owner workload.LastOwner, which tells the measured program that the burst is over.
 func burstOf(pods []corev1.Pod) ([]byte, error) {
 	var events bytes.Buffer
 	frames := protobuf.StreamSerializer.NewFrameWriter(&events)

@@ -11,7 +11,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// A replayedTable is measured by running programs/busy against a server that replays objects.
+// A replayedTable is a table of results that come from running programs/busy against a replay, a
+// fake API server that sends prepared lists and events.
 type replayedTable struct {
 	newReplay func(*cluster) (*replay, error)
 	units     []probe.Unit // the columns
@@ -26,7 +27,8 @@ type replayedCase struct {
 	remedy       *remedy // adds a second line, if it is set
 }
 
-// A remedy is a setting for an additional run of Wherry. controller-runtime keeps its defaults.
+// A remedy is a setting with which a user could tune Wherry for a case. The case is measured again
+// with that setting, while controller-runtime keeps its defaults.
 type remedy struct {
 	title     string
 	args, env []string
@@ -55,8 +57,9 @@ func (t replayedTable) measure(b *bench) (results []result, err error) {
 	return slices.DeleteFunc(results, func(r result) bool { return !slices.Contains(t.units, r.Unit) }), nil
 }
 
-// measure alternates between Wherry, controller-runtime and the remedy, and compares both of
-// Wherry's lines with the same controller-runtime runs.
+// measure runs the case on Wherry, on controller-runtime and, if there is a remedy, on Wherry with
+// that remedy, taking turns. Both Wherry results are compared with the same controller-runtime
+// runs.
 func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result, error) {
 	args := []string{"-server", server, "-case", line.flag}
 	ours, theirs := &program{name: "busy", lib: compat, args: args}, &program{name: "busy", lib: upstream, args: args}

@@ -52,7 +52,8 @@ func measureSecrets(b *bench) (results []result, err error) {
 	return results, nil
 }
 
-// createAppliedSecrets works in batches, because each forEach call has a timeout.
+// createAppliedSecrets fills the cluster with large Secrets. It creates them in batches, so that no
+// single forEach call runs into its timeout.
 func (c *cluster) createAppliedSecrets() error {
 	const batchSize = 500
 	for first := 0; first < appliedSecrets; first += batchSize {

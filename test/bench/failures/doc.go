@@ -17,8 +17,9 @@
 // Each library runs the script on the fake clock of testing/synctest, with its own in-memory
 // server (server_test.go) behind a transport that injects the faults (network_test.go).
 //
-// In half of the scripts, Wherry skips unchanged writes and forbidden namespaces, and uses FairBy.
-// In a third, a load balancer closes connections without an error while the server is down.
+// The scripts also vary the configuration. In half of them, Wherry skips unchanged writes and
+// forbidden namespaces, and uses FairBy. In a third, a load balancer closes connections without an
+// error while the server is down.
 //
 // # The verdict
 //
@@ -31,11 +32,16 @@
 //   - sends more than twice as many requests, not counting its cache's small live reads or anything
 //     that it sends while controller-runtime is stuck in a request without a timeout.
 //
-// Because both libraries wait for random intervals, a script that shows a difference is rerun with
-// different jitter. The difference counts only if Wherry's best run is worse than
-// controller-runtime's worst. In addition, similar scripts must seldom show the opposite and,
-// unless the difference is an early exit, at least a quarter of them must show it too. -v lists the
-// remaining differences as bad luck.
+// Both libraries wait for random intervals, so a difference may just be bad luck. A script that
+// shows one is therefore rerun with different jitter, and the difference counts only if all of
+// these hold:
+//
+//   - Wherry's best run is worse than controller-runtime's worst.
+//   - Similar scripts seldom show the opposite.
+//   - At least a quarter of the similar scripts show the same difference. This is not required for
+//     an early exit.
+//
+// With -v, the test lists the differences that it put down to bad luck.
 //
 // # Where the libraries are treated differently
 //

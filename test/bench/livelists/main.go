@@ -1,8 +1,10 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command livelists prints how long an operator takes to reconcile 100 owners with one Secret child
-// each, on a stock kube-apiserver. See "Live lists" in test/bench/README.md. Run it in test/bench:
+// Command livelists measures the cost of live lists: the lists that keep.Children sends to the API
+// server for a kind that is not cached. It prints how long an operator takes to reconcile 100
+// owners with one Secret child each, on an unmodified kube-apiserver. See "Live lists" in
+// test/bench/README.md. Run it in test/bench:
 //
 //	go run ./livelists KUBE-APISERVER ETCD
 package main
@@ -103,8 +105,8 @@ func stockEnvironment(apiServer, etcd string) *envtest.Environment {
 	return env
 }
 
-// checkVersion prints the version of a binary. It rejects old versions, in which a list may not
-// wait at all.
+// checkVersion prints the version of a binary, and rejects one that is older than minimum. On old
+// versions, a list may not have to wait at all, and that wait is what we want to measure.
 func checkVersion(ctx context.Context, binary, minimum string) error {
 	out, err := exec.CommandContext(ctx, binary, "--version").Output()
 	if err != nil {

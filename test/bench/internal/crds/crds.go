@@ -65,10 +65,13 @@ func newCRD(group, kind string, root apiextensionsv1.JSONSchemaProps) *apiextens
 	}
 }
 
-// A describer writes the schema of one CRD. Many kinds embed the same Go types, and the cache
-// compresses whatever the objects of a kind have in common, so these CRDs would compress better
-// than those of unrelated projects. To prevent that, each describer writes descriptions in its own
-// shuffled alphabet, which preserves their length and the repetition within a CRD.
+// A describer generates the schema of one CRD, including its field descriptions.
+//
+// Many kinds embed the same Go types, and so the same descriptions. Wherry's cache compresses
+// whatever the objects of a kind have in common, so these CRDs would take less memory than real
+// ones from unrelated projects. To keep the benchmark fair, each describer scrambles the
+// descriptions with its own shuffled alphabet, which preserves their length and the repetition
+// within a CRD.
 type describer struct {
 	alphabet []int // the replacement of each lower-case letter, counted from a
 }

@@ -12,7 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// These are the sizes of the hard cases, for programs/busy and the server that replays objects.
+// These constants size the benchmark's "hard cases" table. They are shared by programs/busy and the
+// server that replays objects to it.
 const (
 	// Dashboards is the number of large ConfigMaps.
 	Dashboards = 300

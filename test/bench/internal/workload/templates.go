@@ -24,14 +24,14 @@ var words = strings.Fields(`access audit backend batch broker bucket buffer cach
 	metrics mode origin page path policy pool prefix proxy public queue quota region replica retention retry route sample schema
 	session shard size socket source storage stream tenant thread timeout token topic trace upload upstream window worker zone`)
 
-// appsPerNamespace is the number of Apps of one team.
+// appsPerNamespace is the number of Apps in each team's namespace.
 const appsPerNamespace = 30
 
 // random is a seeded source, so that every run of the benchmark generates the same objects. Adding
 // or reordering a random choice changes those objects.
 type random struct{ *rand.Rand }
 
-// The streams of random numbers.
+// Each of these selects an independent stream of random numbers; see newRandom.
 const (
 	templateStream = iota
 	appStream
@@ -216,8 +216,9 @@ func (g generator) container(name string, variables int) corev1.Container {
 	return c
 }
 
-// probe sets every numeric field that has a default, because the operator's DeepDerivative would
-// otherwise see the zero value as differing from the server's default.
+// probe returns an HTTP probe. It sets every numeric field that has a default. Otherwise the
+// operator, which compares with DeepDerivative, would see the zero value as differing from the
+// server's default.
 func (g generator) probe() *corev1.Probe {
 	return &corev1.Probe{
 		ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{

@@ -1,9 +1,11 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command bundle is an operator that copies one large ConfigMap into many namespaces. For each
-// resourceVersion of that ConfigMap on its standard input, it waits until it has copied that
-// version and is idle, and reports its cost since the start.
+// Command bundle is an operator that copies one large ConfigMap, the bundle, into many namespaces.
+//
+// The benchmark drives it by writing a resourceVersion of the bundle to its standard input. Once
+// the operator has copied that version and is idle, it reports its peak memory and its CPU time so
+// far.
 package main
 
 import (
@@ -76,8 +78,8 @@ func serve(p *progress) error {
 	return lines.Err()
 }
 
-// reconciler copies an App's bundle. The slim build tag selects the implementation of its other
-// methods.
+// reconciler copies an App's bundle. Its Reconcile method is in with_keep.go if the slim build tag
+// is set, and in by_hand.go otherwise.
 type reconciler struct {
 	client.Client
 	progress progress

@@ -11,7 +11,8 @@ import (
 // quietPeriod is how long the operator must go without a reconcile to count as idle.
 const quietPeriod = 300 * time.Millisecond
 
-// progress records what the reconciles have done. They never overlap, because they share one key.
+// progress tracks which version of the bundle has been copied, so that the program knows when to
+// report. Reconciles never overlap, because they all have the same key.
 type progress struct {
 	mu     sync.Mutex
 	copied string    // the version that the last reconcile has copied; empty while one runs, or after an error

@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command busy repeats one read or handles a burst of events, and reports the cost per read or
-// event. It runs against the benchmark's replay server.
+// event. The -case flag selects which. It runs against the benchmark's replay server, a fake API
+// server that sends prepared lists and events (see test/bench/replay.go).
 package main
 
 import (
@@ -88,7 +89,7 @@ func run(ctx context.Context) error {
 	return figures.Report()
 }
 
-// measure returns the cost for a value of -case.
+// measure runs the case that the -case flag names, and returns its cost.
 func measure(ctx context.Context, mgr ctrl.Manager, server, name string) (probe.Figures, error) {
 	switch name {
 	case "owns", "debug page", "watches":
@@ -137,7 +138,8 @@ func measureEvents(ctx context.Context, mgr ctrl.Manager, server string, owns bo
 	return measureBurst(w, server, workload.Burst)
 }
 
-// measureBurst releases the server's events and returns the cost per event.
+// measureBurst asks the server to send its burst of events, waits until the last one has been
+// reconciled, and returns the cost per event.
 func measureBurst(w *watcher, server string, events float64) (probe.Figures, error) {
 	figures, err := probe.Cost(1, func(int) error {
 		resp, err := http.Post(server+workload.BurstPath, "", nil)

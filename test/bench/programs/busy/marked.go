@@ -24,8 +24,9 @@ func measureFirstMarkedList(ctx context.Context, mgr ctrl.Manager) (probe.Figure
 	return probe.Cost(1, list)
 }
 
-// measureOccasionalMarkedList returns the mean cost of subsequent Lists by a field and a label,
-// when a garbage collection frees the decoded pods before each call.
+// measureOccasionalMarkedList returns the mean cost of later Lists by a field and a label. To
+// simulate a List that is called only now and then, a garbage collection frees the cache's decoded
+// pods before each call.
 func measureOccasionalMarkedList(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
 	const calls = 10
 	list, err := prepareMarkedList(ctx, mgr)

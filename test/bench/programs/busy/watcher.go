@@ -60,7 +60,8 @@ func (w *watcher) awaitIdle() {
 	}
 }
 
-// watchPods adds a predicate, a map function and an index, which all need the whole pod.
+// watchPods watches pods with a predicate, a map function and an index. These are passed whole
+// pods, so the cache can't get by with only their metadata.
 func (*watcher) watchPods(ctx context.Context, mgr ctrl.Manager, b *builder.Builder) error {
 	messageChanged := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return e.ObjectOld.(*corev1.Pod).Status.Message != e.ObjectNew.(*corev1.Pod).Status.Message

@@ -1,9 +1,11 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command operator is an ordinary operator for the Apps of the workload. For each number on its
-// standard input, it waits until it has reconciled that many Apps and has nothing left to do, and
-// reports the cost.
+// Command operator is the typical operator that the benchmark measures. It reconciles Apps, the
+// custom resource of package workload.
+//
+// The benchmark drives it by writing a number to its standard input. Once the operator has
+// reconciled that many Apps and is idle, it reports what that cost.
 package main
 
 import (
@@ -31,8 +33,8 @@ const (
 	fieldOwner = "app-operator"
 )
 
-// Files with build tags override these. The "project" tag adds what every generated project
-// contains, and "slim" models a project from wherry new.
+// These variables are overridden by files with build tags. The "project" tag adds what every
+// generated project contains, and "slim" models a project from wherry new.
 var (
 	setUp     = setUpByHand            // registers the controller
 	configure = func(*ctrl.Options) {} // changes the manager's options

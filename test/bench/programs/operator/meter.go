@@ -75,7 +75,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
 
-// countRequests wraps the transport to the API server.
+// countRequests wraps the transport to the API server so that m counts every request.
 func (m *meter) countRequests(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(req *http.Request) (*http.Response, error) {
 		m.requests.Add(1)
@@ -83,8 +83,8 @@ func (m *meter) countRequests(next http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// awaitPhase blocks until the given number of Apps are done and the operator is idle, which starts
-// the next phase.
+// awaitPhase blocks until the given number of Apps have been reconciled and the operator is idle.
+// The next phase begins when it returns.
 func (m *meter) awaitPhase(apps int) {
 	m.mu.Lock()
 	m.wanted = apps
