@@ -119,7 +119,7 @@ func checkSelfContained(kubeconfig *clientcmdapi.Config) error {
 
 	for _, path := range clientcmd.GetConfigFileReferences(kubeconfig) {
 		if *path != "" {
-			// Don't quote the path: the user may have pasted a private key into this field by mistake.
+			// Don't quote the path, which may be a private key pasted into the wrong field.
 			return errors.New("files are not allowed: use token, client-key-data, " +
 				"client-certificate-data and certificate-authority-data")
 		}

@@ -32,8 +32,8 @@ func selectorLabels(db *Database, part string) map[string]string {
 func podTemplate(db *Database, part string, container corev1.Container) corev1.PodTemplateSpec {
 	container.Name = part
 
-	// A ResourceQuota can require all four values. The autoscaler also needs the CPU request, because
-	// it measures load relative to it.
+	// A ResourceQuota can require all four values. The autoscaler also needs the CPU request,
+	// because it measures load relative to it.
 	container.Resources = corev1.ResourceRequirements{
 		Requests: corev1.ResourceList{
 			"cpu":    resource.MustParse("10m"),
