@@ -18,9 +18,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-// TrackReads makes the controller watch whatever its reconciler reads. For example, if reconciling
-// an object reads a Secret, a later change to that Secret reconciles the object again, without a
-// Watches call or a map function.
+// TrackReads makes the controller watch the objects that its reconciler reads. For example, if
+// reconciling an object reads a Secret, a later change to that Secret triggers another reconcile of
+// the object, without a Watches call or a map function.
 //
 // Only the reads of each object's latest reconcile count, and they must use the manager's client
 // and the reconcile's context. A Get is tracked even if it finds nothing, and tracking a List

@@ -11,9 +11,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/recovery"
 )
 
-// FairBy makes the queue share the workers fairly among tenants, so that a tenant with many keys
-// does not starve the rest. The tenant function maps a key to its tenant, such as its namespace.
-// Within each priority, the queue serves the tenants round-robin, and each tenant's keys in order.
+// FairBy makes tenants take turns in the queue, so that a tenant with many keys does not starve the
+// rest. The tenant function maps a key to its tenant, such as its namespace. Within each priority,
+// the queue serves the tenants round-robin, and each tenant's keys in order.
 //
 // With round-robin alone, the last keys of a busy tenant could wait for a very long time, because
 // all other tenants get a turn between any two of them. So while any key has been waiting for at

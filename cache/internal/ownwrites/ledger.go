@@ -57,7 +57,8 @@ func NewLedger(storeVersion func() string) *Ledger {
 // Len returns the number of facts. It is a single atomic load.
 func (l *Ledger) Len() int { return int(l.count.Load()) }
 
-// Pending returns the facts that may affect the objects in s. A read calls it once, when it begins.
+// Pending returns the facts that may affect the objects in s. A read must reflect those that are
+// pending when it begins.
 func (l *Ledger) Pending(s Selection) Pending {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -77,8 +77,8 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) (inEffect bool) {
 // dropMetadata removes f:metadata from our field set, once its fields have been compared.
 func (o *owners) dropMetadata(metadataOwners owners) {
 	if metadataOwners.count() == 0 {
-		// Our field set lists f:metadata with nothing inside. Sending the apply would remove that entry,
-		// which is a change to managedFields. Keep it, so that the comparison fails.
+		// If our field set lists f:metadata with nothing inside, sending the apply would remove that
+		// entry, which is a change to managedFields. Keep it, so that the comparison fails.
 		return
 	}
 	o.ours = slices.DeleteFunc(o.ours, isMetadataElement)

@@ -56,8 +56,9 @@ const messageDelay = time.Minute
 // status writes, and lets all other events pass.
 //
 // Whether such an event should be delayed is not known until the keep.Status call that made the
-// write has finished. The predicate therefore rejects the event, and later queues the keys that
-// read the object itself: after messageDelay if only messages changed, and otherwise at once.
+// write has finished. The predicate therefore rejects the event, and once the call has finished, it
+// queues the keys whose reconciles read the object: after messageDelay if only messages changed,
+// and otherwise at once.
 func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		keys := append(r.keysOf(w, e.ObjectOld), r.keysOf(w, e.ObjectNew)...)

@@ -31,9 +31,9 @@ type identity struct {
 	reason string                     // why the token was rejected; safe to log
 }
 
-// rejection returns the verdict for a rejected token. It removes the token from reason so that
-// reason is safe to log. This is necessary because the API server passes on its authenticators'
-// errors, which may quote all or part of the token, such as a JWT's signature.
+// rejection returns the verdict for a rejected token. The API server passes on its authenticators'
+// errors, which may quote all or part of the token, such as a JWT's signature. To keep those out of
+// the log, rejection redacts the token and its dot-separated segments (see minSecret) from reason.
 func rejection(reason, token string) identity {
 	reason = strings.ReplaceAll(reason, strconv.Quote(token), redacted)
 	reason = strings.ReplaceAll(reason, token, redacted)
