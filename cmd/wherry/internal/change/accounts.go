@@ -33,10 +33,10 @@ type manifest struct {
 	}
 }
 
-// BrokenBindings finds role bindings that grant their role to a service account that no longer
-// exists. This happens when the user has renamed the operator's service account, and a command then
-// adds a binding that uses the name from the templates. rendered is the output of kustomize, and
-// the result has one line for each broken binding.
+// BrokenBindings finds role bindings that grant their role to a service account that is no longer
+// in the manifests. This happens when the user has renamed the operator's service account, and a
+// command then adds a binding that uses the name from the templates. rendered is the output of
+// kustomize, and the result has one line for each broken binding.
 //
 // References to other accounts, such as Prometheus's, are not checked, because those accounts may
 // already exist in the cluster.

@@ -101,8 +101,8 @@ func (j journal) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.Fil
 	return readMod(name)
 }
 
-// isNewDirectRequirement reports whether c adds a require directive that is not marked "//
-// indirect". Requirements on Wherry's own modules do not count.
+// isNewDirectRequirement reports whether c adds a requirement that is not marked "// indirect".
+// Requirements on Wherry's own modules do not count.
 func isNewDirectRequirement(key string, c change) bool {
 	isDirect := c.To.Beside == ""
 	return strings.HasPrefix(key, "require ") && c.addsLine() && isDirect && !isPin(key)

@@ -22,8 +22,9 @@ import (
 // has made since.
 //
 // If go.mod and go.sum are unchanged since the migration, Undo restores their backups. Otherwise,
-// it reverts go.mod line by line, following the record that the migration wrote. If the code now
-// imports Wherry directly, Undo reverts only the directives for controller-runtime.
+// it reverts go.mod line by line, following the record that the migration wrote. However, if the
+// code imports Wherry directly, Undo never restores the backups, and reverts only the directives
+// for controller-runtime.
 func Undo(ctx context.Context, out io.Writer, dir string) error {
 	p, err := open(ctx, out, dir)
 	if err != nil {

@@ -89,7 +89,8 @@ const (
 )
 
 // presenceOf estimates whether own, the user's file, contains the change from before to after. Each
-// added line counts in favor if own has it, and against if not. The majority decides.
+// added line counts in favor if own has it, and against if not. A removed line that own still has
+// also counts against. The majority decides.
 func presenceOf(before, after, own []byte) presence {
 	linesFor, linesAgainst := 0, 0
 	inBefore, inAfter, inOwn := linesOf(before), linesOf(after), linesOf(own)

@@ -158,9 +158,9 @@ func checkNamespaces(names []string) error {
 	return nil
 }
 
-// checkNamespaced returns an error if one of the project's controllers watches a cluster-scoped
-// kind, which a Role cannot permit. Kinds from other modules always pass, because PROJECT does not
-// record their scope.
+// checkNamespaced returns an error if PROJECT lists a controller for a cluster-scoped kind, because
+// a Role cannot permit watching such a kind. Kinds from other modules always pass, because PROJECT
+// does not record their scope.
 func checkNamespaced(config *project.Config) error {
 	for _, r := range config.Entries() {
 		k, isBuiltin := builtin(r.Kind)

@@ -47,7 +47,7 @@ type Options struct {
 	// Timeout limits the whole migration. Kubernetes' migrator may use up to half of it.
 	Timeout time.Duration
 	// Settle is how long to wait before rewriting objects, so that all API servers notice a storage
-	// version that was just deployed.
+	// version that was just deployed. There is no wait if storedVersions lists only one version.
 	Settle time.Duration
 	// MigratorStart is how long to wait for Kubernetes' migrator to start. The limit is needed because
 	// a cluster may serve the migrator's API without running its controller.

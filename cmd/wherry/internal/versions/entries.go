@@ -9,9 +9,9 @@ import (
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 )
 
-// swapEntries updates the entries of the PROJECT file when the version to replaces from as the
-// stored version. It moves the controller to the promoted version's entry, and also the admission
-// webhooks unless keepWebhooks is set.
+// swapEntries updates the entries of the PROJECT file for a promotion, in which from is the old
+// stored version and to is the new one. It moves the controller to the promoted version's entry,
+// and also the admission webhooks unless keepWebhooks is set.
 func swapEntries(entries []resource.Resource, from, to resource.GVK, keepWebhooks bool) []resource.Resource {
 	old, promoted := entry(entries, from), entry(entries, to)
 	if !promoted.HasController() {
