@@ -33,9 +33,9 @@ func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 }
 
 // Call lets [Explore] inject faults into a call to an outside system whose client does not use
-// HTTP, and so cannot use [Transport]. It runs do and returns its result, unless a fault is
-// injected. The name, such as "CreateBucket", identifies the call in plans and must be the same in
-// every run.
+// HTTP, and so cannot use [Transport]. It normally runs do and returns its result. If a fault is
+// injected, Call returns an error instead, and do may run immediately, later or not at all. The
+// name, such as "CreateBucket", identifies the call in plans and must be the same in every run.
 //
 // The function do must use the context passed to it and must not modify the caller's variables,
 // because Explore simulates a late call by running do after Call has already returned an error.

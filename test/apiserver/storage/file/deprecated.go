@@ -253,9 +253,9 @@ func Repair(dir, out string) (Report, error) {
 	return r, nil
 }
 
-// lostWrites finds out what a repair will discard, by scanning the files past the point of damage.
-// It returns the highest revision in any file, and the number of complete writes that the store
-// could not load.
+// lostWrites finds out what a repair will discard, by scanning all the files, including the parts
+// after the damage. It returns the highest revision in any file, and the number of complete writes
+// that the store could not load.
 func (s *Store) lostWrites(files files) (lastRev int64, count int, err error) {
 	lastRev = s.rev
 	for _, rev := range files.snapshots {

@@ -177,9 +177,10 @@ func (r *reinstall) replaceSpec(ctx context.Context, crd *unstructured.Unstructu
 	return r.installer.options.Client.Patch(ctx, stored, patch)
 }
 
-// validIfNew reports whether the API server would accept object in an empty cluster, which means
-// that a failed apply was due to the object stored by an earlier run. It finds out with a dry-run
-// create, for which the server returns AlreadyExists only after the object has passed validation.
+// validIfNew reports whether the API server would accept object if it did not exist yet, which
+// means that a failed apply was due to the version stored by an earlier run. It finds out with a
+// dry-run create, for which the server returns AlreadyExists only after the object has passed
+// validation.
 func (r *reinstall) validIfNew(ctx context.Context, object *unstructured.Unstructured) bool {
 	strict := client.WithFieldValidation(r.installer.options.Client, metav1.FieldValidationStrict)
 	return apierrors.IsAlreadyExists(strict.Create(ctx, object.DeepCopy(), client.DryRunAll))

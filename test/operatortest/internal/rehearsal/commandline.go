@@ -35,8 +35,8 @@ func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err
 	}), env, nil
 }
 
-// migratedCommandLine is localCommandLine for a project that was migrated from kubebuilder. Its
-// program may lack the usual flags, so the addresses are passed in environment variables for
+// migratedCommandLine is localCommandLine for a project that was migrated from controller-runtime.
+// Its program may lack the usual flags, so the addresses are passed in environment variables for
 // package testbuild. kubeconfig is the path of the kubeconfig for the test's cluster.
 func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, err error) {
 	args, containerEnv := r.container.CommandLine(r.certDir(), r.options.Log)
