@@ -27,9 +27,9 @@ const (
 	buildTimeout = 20 * time.Minute
 )
 
-// minStreamingEtcd is the first etcd version that kube-apiserver can ask for watch progress. With
-// an older one, kube-apiserver silently disables both streaming lists and consistent reads from its
-// watch cache.
+// minStreamingEtcd is the version from which kube-apiserver can ask every etcd for watch progress.
+// With most older ones, it silently disables both streaming lists and consistent reads from its
+// watch cache. The exception is etcd 3.4 from 3.4.31 on, which the tests treat as too old anyway.
 var minStreamingEtcd = version.MajorMinor(3, 5).WithPatch(13)
 
 // testedEtcd is the oldest etcd that current clusters run. The tests need to cover it because it

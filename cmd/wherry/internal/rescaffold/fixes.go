@@ -17,7 +17,8 @@ import (
 // to the files and lines that wherry add wrote later, and this file handles those. Each fix removes
 // its change from the pending merge and edits the project directly.
 //
-// Early releases had no version number, so they are identified by a commit hash such as 64172a7.
+// Releases are identified here by their commit hash. CHANGELOG.md gives the version number for
+// each hash: 64172a7, for example, is 0.5.0.
 
 const (
 	mainFile   = project.Program + "/main.go"
