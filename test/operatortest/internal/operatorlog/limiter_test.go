@@ -6,6 +6,8 @@ package operatorlog
 import (
 	"context"
 	"errors"
+	"io"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +27,19 @@ type brokenLimiter struct{}
 func (brokenLimiter) When(reconcile.Request) time.Duration { panic("no delay") }
 func (brokenLimiter) Forget(reconcile.Request)             {}
 func (brokenLimiter) NumRequeues(reconcile.Request) int    { return 0 }
+
+// serialWriter lets several goroutines log to a Process. A real operator's output arrives through
+// one pipe, so a Process expects one write at a time.
+type serialWriter struct {
+	mu  sync.Mutex
+	out io.Writer
+}
+
+func (w *serialWriter) Write(output []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.out.Write(output)
+}
 
 // panicInLimiter runs a real controller until it has asked a brokenLimiter when to retry.
 func panicInLimiter(t *testing.T, logger logr.Logger) {
@@ -57,7 +72,7 @@ func TestPanicInRateLimiterHasAPlace(t *testing.T) {
 	for format, newLogger := range loggers {
 		log := newLog(t, Options{Dir: testModuleDir, FailOnPanic: true})
 
-		panicInLimiter(t, newLogger(log.NewProcess()))
+		panicInLimiter(t, newLogger(&serialWriter{out: log.NewProcess()}))
 
 		expect.Contains(t, format+": place", log.PanicWarnings(), "operatorlog/limiter_test.go:")
 		expect.Contains(t, format+": value", log.PanicWarnings(), "no delay")
