@@ -92,6 +92,12 @@ var suites = []suite{
 		{name: "TestRollbackRunsNoMigration", reason: needsCluster},
 		{name: "TestBrokenServerPodIsReplaced", reason: needsCluster},
 		{name: "TestFailedMigrationHoldsBackTheApplication", reason: needsCluster},
+		{name: "TestNightlyJobIsNeitherAwaitedNorDeleted", reason: needsCluster},
+		{name: "TestJobsOfOthersStartNoReconcile", reason: needsCluster},
+		{name: "TestRunningMigrationIsAwaited", reason: needsCluster},
+		{name: "TestRestoredMigrationIsAwaited", reason: needsCluster},
+		{name: "TestUnlabelledMigrationDoesNotRunAgain", reason: needsCluster},
+		{name: "TestRunningMigrationWithoutLabelIsAwaited", reason: needsCluster},
 	}},
 	{dir: "integration/hosted", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
