@@ -23,6 +23,8 @@ const quickFlagsFile = "test/internal/compiler/quickflags.txt"
 func TestOnlyTestsGetTheQuickFlags(t *testing.T) {
 	dir := newFakeClone(t, "plain")
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "bin/go"), []byte("#!/bin/sh\necho \"$GOFLAGS\" >&2\n"), 0o700))
+	// With this file, make does not announce a first run, so all of the output comes from go.
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "bin/ours.mod"), nil, 0o600))
 	const plain = "-buildvcs=false"
 	quick := plain + " " + compiler.QuickFlags()
 
