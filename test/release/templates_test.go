@@ -28,7 +28,7 @@ func TestTemplateAsFirstKind(t *testing.T) {
 
 			checkNoPrototypeNames(t, term)
 			containsNone(t, term.mustRun(t, "make test"), "Warning", "warning:")
-			term.mustRun(t, "make lint")
+			lintProject(t, term)
 			term.mustRun(t, "make chart")
 
 			// The second run finds the first one's objects.
@@ -64,7 +64,7 @@ wherry add kind User --template external --group auth.acme.io`)
 	contains(t, term.mustRun(t, "wherry upgrade --scaffold"), "It builds.")
 
 	containsNone(t, term.mustRun(t, "make test"), "Warning", "warning:")
-	term.mustRun(t, "make lint")
+	lintProject(t, term)
 	runSamples(t, term, "types.net.acme.io,types.auth.acme.io,dnses,users.auth.acme.io")
 }
 
@@ -93,7 +93,7 @@ wherry add webhook Service --validation=false`)
 		"--- PASS: TestThemeWebhooks", "--- PASS: TestThemeDefaulter", "--- PASS: TestThemeConversion_v1",
 		"--- PASS: TestConfigMapWebhooks/validator", "--- PASS: TestConfigMapDefaulter/defaulter",
 		"--- PASS: TestServiceWebhooks/defaulter")
-	term.mustRun(t, "make lint")
+	lintProject(t, term)
 }
 
 // newTerminalInProject runs "wherry new" with the flags, and returns a terminal in the project's
@@ -125,4 +125,11 @@ func runSamples(t *testing.T, term *terminal, resources string) {
 	term.startBackground(t, step{text: "make run\n", output: "Try in another terminal: ...\n"})
 	term.mustRun(t, "kubectl apply -k config/samples")
 	term.mustRun(t, "kubectl wait --for=condition=Ready --timeout=2m --all "+resources)
+}
+
+// lintProject runs make lint with its own temporary directory. golangci-lint keeps a lock there,
+// and fails if a parallel test is holding it.
+func lintProject(t *testing.T, term *terminal) {
+	t.Helper()
+	term.mustRun(t, fmt.Sprintf("TMPDIR=%q make lint", t.TempDir()))
 }
