@@ -40,14 +40,15 @@ import (
 // finished backup, as ignored, which you can accept. To find abandoned children, the check finally
 // deletes the objects, newest first, and all their children, including retained ones. It then
 // creates the objects again, and refreshes obj. Keep paused objects out of the test, because they
-// never become ready again.
+// neither get their children back nor become ready again.
 //
 // The check sees only what your objects exercise, and only until the operator is idle. It ignores
 // Jobs, pods that the operator deletes but did not create, and external systems. It does not notice
-// if the new release abandons or renames an object that the operator created at its start, rather
-// than for one of your objects. If an object reports no observedGeneration, another object's
-// reconcile can pass for its own. Because the two releases never run at once, the check also misses
-// mistakes in leader election, such as a new LeaderElectionID.
+// if the new release abandons an object that the operator created at its start, rather than for one
+// of your objects. Renaming such an object abandons the old one, unless the operator deletes it. If
+// an object reports no observedGeneration, another object's reconcile can pass for its own. Because
+// the two releases never run at once, the check also misses mistakes in leader election, such as a
+// new LeaderElectionID.
 func (o *Operator) CheckUpgrade(t testing.TB, obj client.Object, accepted ...string) {
 	t.Helper()
 	o.requireEarlierRelease(t)

@@ -70,7 +70,8 @@ func (c *upgradeCheck) keepReconciled(ctx context.Context, objects []oldObject) 
 func (c *upgradeCheck) addIgnored(o oldObject) {
 	c.harms.Add(o.sample.obj, "ignored", "is not reconciled by the new release, so its status is stale, and its children "+
 		"are neither maintained nor checked. Look at the controller's predicates and the cache's selectors. "+
-		"Accept this for an object that is meant to be left alone, because it is finished or paused, or has no controller")
+		"Accept this for an object that is meant to be left alone, because it is finished or has no controller. "+
+		"Keep paused objects out of the test, because the check needs their children to be created again")
 }
 
 // outdateStatus makes the status of stored look as if it described the previous generation.

@@ -51,6 +51,11 @@ func TestUpgradeVerdicts(t *testing.T) {
 		{script{reconcile: deploy}, verdictCase{name: "unchanged", wantNote: compared}},
 		{script{reconcile: deploy, ignores: hasStatus}, verdictCase{name: "predicate drops the old object", wantFailure: `main: ignored"`}},
 		{script{reconcile: when(hasStatus, doesNothing)}, verdictCase{name: "reconciler skips it", wantFailure: `main: ignored"`}},
+		{script{reconcile: doesNothing}, verdictCase{
+			name:         "paused, so it is also left alone if new",
+			wantFailure:  `Keep paused objects out of the test.*main: ignored".*main: not ready if new"`,
+			wantWarnings: []string{notSearched},
+		}},
 		{
 			script{reconcile: when(hasStatus, fails("no license"))},
 			verdictCase{name: "old status hides errors", wantFailure: `each reconcile fails: no license.*main: not ready"`},
