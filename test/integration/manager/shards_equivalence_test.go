@@ -109,11 +109,17 @@ func (t *operatorRun) run() map[string][]childState {
 			replicas = append(slices.Delete(replicas, 1, 2), t.addReplica(withoutWebhook))
 		}
 
+		// Record the list that ends the wait, because a later one may briefly have an extra child.
+		// If the garbage collector deletes a child while the cache still has the deleted parent, the
+		// operator creates that child again.
 		wantValues := slices.Repeat([]string{step.wantValue}, step.wantChildren)
 		eventually(t.T, timeout, step.name+": the children are right, and the shards divided", func() bool {
-			return slices.Equal(t.childValues(), wantValues) && (!t.sharded || evenlyDivided(replicas))
+			if t.sharded && !evenlyDivided(replicas) {
+				return false
+			}
+			states[step.name] = t.children()
+			return slices.Equal(valuesOf(states[step.name]), wantValues)
 		})
-		states[step.name] = t.children()
 	}
 
 	for _, r := range replicas {
@@ -234,8 +240,8 @@ func (t *operatorRun) children() (all []childState) {
 	return all
 }
 
-func (t *operatorRun) childValues() (values []string) {
-	for _, child := range t.children() {
+func valuesOf(children []childState) (values []string) {
+	for _, child := range children {
 		values = append(values, child.value)
 	}
 	return values
