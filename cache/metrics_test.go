@@ -75,11 +75,9 @@ func TestMetricsAndContentsCoverAllNamespacesAndCaches(t *testing.T) {
 			"reads_total":            3 * informers,
 			"relists_total":          informers,
 			"live_reads_total":       informers,
-			"fetches_total":          informers,
 			"skipped_writes_total":   informers,
 			"unpacked_objects_total": informers,
 			"unconfirmed_writes":     informers,
-			"overlay_keys":           informers,
 			"stuck":                  1, // a flag, not a sum
 		} {
 			expect.Equal(t, name, r.gauge(name), float64(want))

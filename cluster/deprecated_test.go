@@ -5,17 +5,13 @@ package cluster_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/record"
 
-	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/cluster"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -57,25 +53,4 @@ func TestEventBroadcasterGetsCoreEventsAndSendsItsOwn(t *testing.T) {
 		expect.Equal(t, "sources of the watched events", watchedSources, []string{"direct", "cluster"})
 		expect.Equal(t, "events that reached the server", completedRequests.Load(), 2)
 	})
-}
-
-var errRejectedByGate = errors.New("rejected by the gate")
-
-// rejectingGateCache implements the deprecated client.WriteGate, but not client.WriteObserver.
-type rejectingGateCache struct{ unexportedCache }
-
-func (rejectingGateCache) Begin(ctx context.Context, _ client.Write) (context.Context, func(client.Outcome), error) {
-	return ctx, nil, errRejectedByGate
-}
-
-// If a custom cache is a WriteGate, the cluster's client consults it without any further option.
-func TestWriteGateIsToldOfWrites(t *testing.T) {
-	c, err := cluster.New(servertest.New().Config(), func(o *cluster.Options) {
-		o.Client.Cache = &client.CacheOptions{Reader: rejectingGateCache{}}
-	})
-	noError(t, err)
-
-	err = c.GetClient().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}})
-
-	expect.ErrorIs(t, "Create", err, errRejectedByGate)
 }

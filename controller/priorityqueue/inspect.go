@@ -4,22 +4,8 @@
 package priorityqueue
 
 import (
-	"maps"
-	"slices"
 	"time"
 )
-
-// Inspect returns the number of ready keys by priority, and when each queued key
-// becomes or became ready.
-//
-// Deprecated: It locks a long queue for a long time. Use InspectKeys.
-func (q *queue[T]) Inspect() (byPriority map[int]int, due map[T]time.Time) {
-	q.mu.Lock()
-	keys := slices.Collect(maps.Keys(q.entries))
-	q.mu.Unlock()
-	byPriority, _, due = q.InspectKeys(keys)
-	return byPriority, due
-}
 
 // InspectKeys returns the number of ready keys by priority, that of delayed keys,
 // and when each of the given keys becomes or became ready, if it is queued. Its

@@ -48,7 +48,6 @@ var ownPackages = map[string]string{
 	"test/envtest/program":                "finds or builds the server's binary",
 	"test/fault":                          "fault injection",
 	"test/operatortest":                   "the tests of a project",
-	"controller/fault":                    "the deprecated name of controller/recovery",
 
 	"cache/packed":            publicForCompatibility,
 	"client/fake/conformance": publicForCompatibility,

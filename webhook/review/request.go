@@ -102,10 +102,6 @@ func Unmarshal(body []byte, into Typed, group, kind string, versions ...string) 
 	if err := json.Unmarshal(body, into); err != nil {
 		return refusef(http.StatusBadRequest, "couldn't decode the %s: %v", kind, err)
 	}
-	return checkKind(into, group, kind, versions)
-}
-
-func checkKind(into Typed, group, kind string, versions []string) error {
 	gvk := into.GetObjectKind().GroupVersionKind()
 	if gvk.Empty() {
 		into.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{Group: group, Version: versions[0], Kind: kind})

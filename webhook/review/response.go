@@ -21,20 +21,14 @@ func Write(w http.ResponseWriter, log logr.Logger, status int, review any) {
 		http.Error(w, "the response could not be encoded", http.StatusInternalServerError)
 		return
 	}
-	send(w, log, status, append(body, '\n'))
-}
-
-// send sends a JSON body, and reports whether it could be written.
-func send(w http.ResponseWriter, log logr.Logger, status int, body []byte) bool {
+	body = append(body, '\n')
 	header := w.Header()
 	header.Set("Content-Type", "application/json")
 	header.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	if _, err := w.Write(body); err != nil {
 		log.V(1).Info("The caller did not read the response", "error", err.Error())
-		return false
 	}
-	return true
 }
 
 // CodeOf returns the HTTP status for an error of Read or Unmarshal. It is 400

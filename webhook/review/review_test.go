@@ -150,6 +150,11 @@ func TestRefusalSaysWhy(t *testing.T) {
 	}
 }
 
+// closedConnection is a ResponseWriter whose writes fail.
+type closedConnection struct{ http.ResponseWriter }
+
+func (closedConnection) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
 func TestFailedWriteIsLogged(t *testing.T) {
 	for want, content := range map[string]float64{"unsupported value": math.NaN(), "closed pipe": 1} {
 		var logged string

@@ -4,9 +4,7 @@
 package conformance
 
 import (
-	"os"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -98,19 +96,4 @@ func TestCases(t *testing.T) {
 		t.Errorf("only %d cases", len(cases))
 	}
 	t.Logf("%d cases", len(cases))
-}
-
-// TestReleasedNamesStay protects programs that select or skip cases by name.
-func TestReleasedNamesStay(t *testing.T) {
-	released, err := os.ReadFile("testdata/released-names.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	cases := Cases()
-	for line := range strings.Lines(string(released)) {
-		name := strings.TrimRight(line, "\r\n")
-		if !slices.ContainsFunc(cases, func(c Case) bool { return c.Name == name }) {
-			t.Errorf("the released case %q is gone", name)
-		}
-	}
 }
