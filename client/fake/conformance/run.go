@@ -25,7 +25,7 @@ const eventTimeout = 10 * time.Second
 
 // Case is a sequence of client calls whose responses are compared.
 type Case struct {
-	// Name is unique and never changes. The stored responses are found by it.
+	// Name is unique. The stored responses are found by it.
 	Name string
 	// Needs contains the optional behaviours that the fake client needs for the case. If it is empty, the default must respond like
 	// the server.

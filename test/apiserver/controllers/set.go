@@ -110,7 +110,7 @@ func StartWithIdentity(ctx context.Context, config *rest.Config, id *identity.Id
 		if name == ServiceAccountTokens && id == nil {
 			return nil, fmt.Errorf("the controller %s needs the server's signing key: start the server with --cluster", name)
 		}
-		if startFunc(name) == nil {
+		if table[name] == nil {
 			return nil, fmt.Errorf("there is no controller %q: %s are", name, strings.Join(Names(), ", "))
 		}
 	}
@@ -132,7 +132,7 @@ func StartWithIdentity(ctx context.Context, config *rest.Config, id *identity.Id
 	s.shared = informers.NewSharedInformerFactoryWithOptions(client, 0, informers.WithTransform(DropManagedFields))
 	release := context.AfterFunc(ctx, s.cancel)
 	for _, name := range names {
-		if err = startFunc(name)(s); err != nil {
+		if err = table[name](s); err != nil {
 			err = fmt.Errorf("start the controller %s: %w", name, err)
 			break
 		}

@@ -24,7 +24,7 @@ func (o Options) controllerNames() []string {
 
 // leavesOut reports whether a controller is not to run.
 func (o Options) leavesOut(name string) bool {
-	return slices.Contains(o.without(), name) || slices.Contains(o.without(), AllControllers)
+	return slices.Contains(o.Without, name) || slices.Contains(o.Without, AllControllers)
 }
 
 // startControllers starts the controllers as the server's own user, unless the server stops or the context ends first. The caller

@@ -52,19 +52,6 @@ type Options struct {
 	// Etcd uses an etcd in this process instead of our storage. It is used for comparisons, and needs Stock, file.Memory and the
 	// build tag "etcd".
 	Etcd bool
-
-	// NoNamespaceDeleter leaves out the namespace controller.
-	//
-	// Deprecated: Use Without.
-	NoNamespaceDeleter bool
-	// NoGarbageCollector leaves out the garbage collector.
-	//
-	// Deprecated: Use Without.
-	NoGarbageCollector bool
-	// NoServiceAccounts leaves out the service account controller.
-	//
-	// Deprecated: Use Without.
-	NoServiceAccounts bool
 }
 
 func (o Options) validate() error {
@@ -85,7 +72,7 @@ func (o Options) validate() error {
 	case o.Port < 0 || o.Port > 65535:
 		return fmt.Errorf("port %d does not exist: name one from 1 to 65535, or 0 for a free one", o.Port)
 	}
-	for _, name := range o.without() {
+	for _, name := range o.Without {
 		if known := append(controllers.Names(), controllers.ServiceAccountTokens, AllControllers); !slices.Contains(known, name) {
 			return fmt.Errorf("there is no controller %q to leave out: name one of %s", name, strings.Join(known, ", "))
 		}

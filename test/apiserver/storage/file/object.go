@@ -61,7 +61,7 @@ type decoded struct {
 
 // sharedObject returns the object in d. If it is not there, it is decoded from v and gets the revision rev.
 func (st *Storage) sharedObject(ctx context.Context, d *decoded, v *version, rev int64) (*object, error) {
-	if st.store.opts.NoSharing || st.opts.NewFunc == nil {
+	if st.opts.NewFunc == nil {
 		return st.decodeVersion(ctx, v, rev)
 	}
 	d.mu.Lock()

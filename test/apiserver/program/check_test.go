@@ -5,24 +5,16 @@ package program_test
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/wherry-dev/wherry/test/apiserver/controllers"
 	"github.com/wherry-dev/wherry/test/apiserver/identity"
-	"github.com/wherry-dev/wherry/test/apiserver/server"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
-
-// These tests cover deprecated features that must keep working: the subcommands "check" and
-// "repair --to", and the former names of controllers.
 
 // "check" finds a flipped bit. "repair --to" then copies the credentials and everything before the
 // damage to a new directory, and leaves the original unchanged.
@@ -63,60 +55,6 @@ func TestCheckAndRepair(t *testing.T) {
 	}
 	if repaired.config(t).BearerToken != original.config(t).BearerToken {
 		t.Error("the repaired directory has a new token, want the original one")
-	}
-}
-
-// Controllers can still be disabled and started by their former names and options.
-func TestDeprecatedControllerNames(t *testing.T) {
-	names := []string{"garbage", "namespaces", "serviceaccounts"}
-	type work struct{ orphanCollected, namespaceDeleted, accountCreated bool }
-	allDone := work{orphanCollected: true, namespaceDeleted: true, accountCreated: true}
-
-	for name, disableControllers := range map[string]func(*server.Options){
-		"names": func(o *server.Options) { o.Without = names },
-		"fields": func(o *server.Options) {
-			o.NoGarbageCollector, o.NoNamespaceDeleter, o.NoServiceAccounts = true, true, true
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			ctx := t.Context()
-			config := serve(t, disableControllers).Config()
-			client := clientFor(t, config)
-			api := client.CoreV1()
-			workDone := func() work {
-				_, orphanErr := api.ConfigMaps("default").Get(ctx, "orphan", metav1.GetOptions{})
-				_, namespaceErr := api.Namespaces().Get(ctx, "deleted", metav1.GetOptions{})
-				_, accountErr := api.ServiceAccounts("default").Get(ctx, "default", metav1.GetOptions{})
-				return work{
-					orphanCollected:  apierrors.IsNotFound(orphanErr),
-					namespaceDeleted: apierrors.IsNotFound(namespaceErr),
-					accountCreated:   accountErr == nil,
-				}
-			}
-
-			// Give the controllers something to do.
-			orphan := configMap("orphan")
-			orphan.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: "gone", UID: "gone"}}
-			_, err := api.ConfigMaps("default").Create(ctx, orphan, metav1.CreateOptions{})
-			must(t, err)
-			newNamespace(t, client, "deleted")
-			must(t, api.Namespaces().Delete(ctx, "deleted", metav1.DeleteOptions{}))
-
-			time.Sleep(time.Second) // time for a controller that runs by mistake
-			if got := workDone(); got != (work{}) {
-				t.Errorf("with the controllers disabled: got %+v, want nothing done", got)
-			}
-
-			set, err := controllers.Start(ctx, config, names...)
-			must(t, err)
-			defer set.Stop()
-			eventually(t, 15*time.Second, func() string {
-				if got := workDone(); got != allDone {
-					return fmt.Sprintf("got %+v, want everything done", got)
-				}
-				return ""
-			})
-		})
 	}
 }
 

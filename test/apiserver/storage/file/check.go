@@ -16,43 +16,7 @@ import (
 )
 
 // ErrReadOnly is wrapped by the error from any write to a store opened with Options.ReadOnly.
-//
-// Deprecated: Options.ReadOnly is deprecated too.
 var ErrReadOnly = errors.New("the store is read-only")
-
-// Mode returns the mode in which the store was opened.
-//
-// Deprecated: Use the Options that were passed to Open.
-func (s *Store) Mode() Mode { return s.opts.Mode }
-
-// Size returns the number of keys and the number of bytes in their values.
-//
-// Deprecated: Use [Storage.Stats].
-func (s *Store) Size() (keys int, bytes int64) {
-	index := s.Snapshot().index
-	return index.tree.Len(), index.bytes
-}
-
-// Range returns up to limit entries whose keys begin with prefix, or all of them if limit is 0. It
-// also returns the total number of such keys, and the revision of the store.
-//
-// Deprecated: Use [Storage.GetList].
-func (s *Store) Range(prefix string, limit int) (kvs []*KV, count int, rev int64) {
-	snapshot := s.Snapshot()
-	snapshot.index.ascend(prefix, "", func(v *version) bool {
-		count++
-		if limit == 0 || count <= limit {
-			kvs = append(kvs, kvOf(v))
-		}
-		return true
-	})
-	return kvs, count, snapshot.rev
-}
-
-// Verify returns an error if the store is inconsistent. Writes are blocked while it runs.
-//
-// Deprecated: Only tests of the store itself need it.
-func (s *Store) Verify() error { return s.verify() }
 
 func (s *Store) verifyIfAsked() error {
 	if !s.opts.Check {
@@ -107,8 +71,6 @@ func lockUnchanged(fs FS, dir string) (io.Closer, error) {
 }
 
 // Report describes what Check found in a data directory, or what Repair wrote.
-//
-// Deprecated: Use the error of [Open], and [Store.Notes].
 type Report struct {
 	Dir             string
 	Revision        int64
@@ -129,8 +91,6 @@ type Report struct {
 // Check reads all of the store's files in dir without modifying them, and lists any damage in the
 // report. It returns an error if the directory cannot be read at all, for example because it is in
 // use or a required snapshot cannot be opened.
-//
-// Deprecated: [Open] checks all files that the store needs.
 func Check(dir string) (Report, error) {
 	s, files, err := inspect(dir)
 	if err != nil {
@@ -145,7 +105,7 @@ func Check(dir string) (Report, error) {
 		Segments:        len(files.segments),
 		Snapshots:       len(files.snapshots),
 	}
-	r.Keys, r.Bytes = s.Size()
+	r.Keys, r.Bytes = s.index.tree.Len(), s.index.bytes
 
 	// addResult adds err, the result of checking data from revision rev, to the report. A repair
 	// raises the revision by repairGap, so a file that is at least that far behind dates from before a
@@ -223,8 +183,6 @@ func checkSegment(name string) (int64, error) {
 // If writes were lost, the new store starts at a revision above all of theirs, so that no revision
 // that a client has seen is used again. Watches must be restarted. On error, Repair removes what it
 // wrote, so that it can be retried.
-//
-// Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
 	if out == "" {
 		return Report{}, errors.New("repair: specify a new directory")

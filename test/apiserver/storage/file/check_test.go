@@ -5,7 +5,6 @@ package file
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,9 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/apis/example"
 )
-
-// These tests cover the deprecated API that must keep working: Check, Repair, Verify and the
-// options ReadOnly and NoSharing.
 
 // sampleRelease wrote the data that TestFormat1 lists: 6 keys with 17 bytes of values at revision
 // 11, in two log segments and a snapshot of revision 6. Three of the keys are under /log/.
@@ -32,18 +28,7 @@ func TestReadOnly(t *testing.T) {
 
 	store := openTest(t, Options{Dir: dir, Mode: Relaxed, ReadOnly: true})
 
-	keys, size := store.Size()
-	wantEqual(t, "keys", keys, 6)
-	wantEqual(t, "bytes", size, 17)
-	wantEqual(t, "Mode()", store.Mode(), Relaxed)
-	for limit, wantKeys := range map[int]int{0: 3, 2: 2, 4: 3} {
-		kvs, total, revision := store.Range("/log/", limit)
-		what := fmt.Sprintf("Range with limit %d", limit)
-		wantLen(t, what, kvs, wantKeys)
-		wantEqual(t, what+": first key", kvs[0].Key, "/log/binary")
-		wantEqual(t, what+": total", total, 3)
-		wantEqual(t, what+": revision", revision, 11)
-	}
+	wantEqual(t, "keys", store.index.tree.Len(), 6)
 
 	_, err := store.Put(t.Context(), "/new", nil, 0)
 	wantErrorIs(t, "Put", err, ErrReadOnly)
@@ -146,14 +131,13 @@ func TestRepairToAnotherFolder(t *testing.T) {
 // sharing, the modification affects nobody else.
 func TestReaderChangesAListedObject(t *testing.T) {
 	const key = "/pods/a/p"
-	tests := map[string]struct{ noSharing, noNewFunc, wantReported bool }{
+	tests := map[string]struct{ noNewFunc, wantReported bool }{
 		"shared by default":          {wantReported: true},
-		"not shared with NoSharing":  {noSharing: true},
 		"not shared without NewFunc": {noNewFunc: true},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			store, err := Open(Options{Mode: Memory, Check: true, NoSharing: tc.noSharing})
+			store, err := Open(Options{Mode: Memory, Check: true})
 			noError(t, err)
 			options := newTestStorageOn(t, store).opts
 			if tc.noNewFunc {
@@ -164,17 +148,17 @@ func TestReaderChangesAListedObject(t *testing.T) {
 			pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Labels: map[string]string{"k": "stored"}}}
 			noError(t, pods.Create(t.Context(), key, pod, nil, 0))
 			listed := listPodsUnder(t, pods, "/pods/")[0]
-			noError(t, store.Verify())
+			noError(t, store.verify())
 
 			listed.Labels["k"] = "changed"
 
 			listedAgain := listPodsUnder(t, pods, "/pods/")[0]
 			if tc.wantReported {
-				wantErrorContains(t, "Verify", store.Verify(), key)
+				wantErrorContains(t, "Verify", store.verify(), key)
 				wantErrorContains(t, "Close", store.Close(), key)
 			} else {
 				wantEqual(t, "label for the next reader", listedAgain.Labels["k"], "stored")
-				noError(t, store.Verify())
+				noError(t, store.verify())
 				noError(t, store.Close())
 			}
 		})
