@@ -17,15 +17,13 @@ import (
 type row struct {
 	name    string
 	measure func(*bench) ([]result, error)
-	// formerly has earlier names, which -only still matches.
-	formerly []string
 	// onDemand rows take minutes, or answer a narrow question. They run only if they are selected.
 	onDemand bool
 }
 
 // matches reports whether pick selects the row.
 func (r row) matches(pick *regexp.Regexp) bool {
-	return pick.MatchString(r.name) || slices.ContainsFunc(r.formerly, pick.MatchString)
+	return pick.MatchString(r.name)
 }
 
 const (
@@ -39,8 +37,8 @@ func rows() []row {
 	return []row{
 		{name: "operator: CreateOrUpdate", measure: createOrUpdate.measure, onDemand: true},
 		{name: applyRow, measure: apply.measure},
-		{name: "operator: hand-written, compares first", measure: comparesFirst.measure, formerly: []string{"operator: compares first"}},
-		{name: "operator: projects", measure: measureProjects, formerly: []string{"as taught"}},
+		{name: "operator: hand-written, compares first", measure: comparesFirst.measure},
+		{name: "operator: projects", measure: measureProjects},
 		{name: "cache", measure: measureCache},
 		{name: "cache: unstructured", measure: measureUnstructured},
 		{name: "cache: CRDs", measure: inOwnCluster(measureCRDs)},
@@ -54,8 +52,8 @@ func rows() []row {
 		{name: bundleRow, measure: inOwnCluster(measureBundle)},
 		{name: bundleSettingsRow, measure: inOwnCluster(measureBundleSettings), onDemand: true},
 		{name: "garbage collector", measure: collectorTable.measure},
-		{name: "few resources", measure: measureSmallCluster, formerly: []string{"project", "small cluster"}},
-		{name: "binary size", measure: measureSizes, formerly: []string{"weight"}},
+		{name: "few resources", measure: measureSmallCluster},
+		{name: "binary size", measure: measureSizes},
 		{name: "start", measure: measureStart},
 		{name: "Secrets", measure: measureSecrets},
 		{name: "admission", measure: measureAdmission},

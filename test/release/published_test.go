@@ -64,8 +64,7 @@ func TestPublished(t *testing.T) {
 		mustGit(t, repo, "checkout", "--quiet", release)
 		atRelease.run(t, repo, "make new MODULE=example.com/box GROUP=x.example.com KIND=Box DIR='"+project+"'")
 		contains(t, atRelease.run(t, project, "echo commits $(git rev-list --count HEAD) $(git status --porcelain).; go list -f {{.Dir}} "+root), "commits 1 .", repo)
-		contains(t, atRelease.run(t, repo, "make bin/operator && ! make migrate DIR=. && ! bin/operator migrate -dir . -undo && "+
-			"! bin/operator new -module example.com/box -group nodot -kind Box -dir ../box"), "nothing to migrate", "nothing was migrated", "nodot")
+		contains(t, atRelease.run(t, repo, "! make migrate DIR=."), "nothing to migrate")
 		atRelease.run(t, project, "wherry pin && go list -deps -test ./...")
 		if mod := read(t, filepath.Join(project, "go.mod")); strings.Contains(mod, "../") || !strings.Contains(mod, release) {
 			t.Error(mod)

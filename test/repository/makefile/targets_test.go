@@ -70,7 +70,6 @@ func newFakeClone(t *testing.T, name string) string {
 	t.Helper()
 	files := map[string]string{
 		"Makefile":                          readRepoFile(t, "Makefile"),
-		"test/deprecated.mk":                readRepoFile(t, "test/deprecated.mk"),
 		quickFlagsFile:                      readRepoFile(t, quickFlagsFile),
 		"test/bench/go.sum":                 "",
 		"test/apiserver/LDFLAGS":            "",
@@ -114,10 +113,10 @@ func runMake(t *testing.T, dir string, args ...string) string {
 // arguments that programs get.
 func TestTargetsDoTheSameInAnyDirectory(t *testing.T) {
 	plain, awkward := newFakeClone(t, "plain"), newFakeClone(t, awkwardName)
-	makefiles := readRepoFile(t, "Makefile") + readRepoFile(t, "test/deprecated.mk")
+	makefiles := readRepoFile(t, "Makefile")
 	targetOfRule := regexp.MustCompile(`(?m)^([a-z][a-z./-]*):`)
 	targets := targetOfRule.FindAllStringSubmatch(makefiles, -1)
-	if len(targets) < 30 {
+	if len(targets) < 25 {
 		t.Fatalf("found only the targets %q", targets)
 	}
 
