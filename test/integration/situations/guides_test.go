@@ -16,7 +16,6 @@ import (
 	"github.com/wherry-dev/wherry/examples/guides/references"
 	"github.com/wherry-dev/wherry/examples/guides/status"
 	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
-	copied "github.com/wherry-dev/wherry/test/internal/copied/guides"
 )
 
 const (
@@ -44,7 +43,7 @@ var siteStorage = []child{
 // In manifests, $name is the object's name, and $marker a secret value that must not leak. $long is
 // 64 characters, one more than a label value allows.
 var guideRows = []row{
-	childrenRow, stagesRow, serverRow, dataRow, lastBackupRow, statefulRow, statusRow,
+	childrenRow, stagesRow, serverRow, dataRow, statusRow,
 	referencesRow, finalizersRow, outsideRow, labellerRow, tutorialRow,
 }
 
@@ -108,56 +107,6 @@ var dataRow = row{
 
 	malformed:      []string{siteWithLongName},
 	insteadOfUsual: testsBySituation{edit: onceKeepsEdits},
-}
-
-// SyncWithBackup runs a Job that backs up a Site's PVC when the Site is deleted.
-// TestGuideLastBackup and TestGuideLastBackupThatFailsKeepsTheSite in integration/cluster check
-// the backup itself.
-var lastBackupRow = row{
-	name:    "last-backup",
-	sources: []string{"test/internal/copied/guides/backup.go"},
-	setUp: withSync(func(r *guides.SiteReconciler, ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
-		return (&copied.SiteReconciler{Client: r.Client}).SyncWithBackup(ctx, site)
-	}),
-
-	object: site,
-	children: append([]child{{kind: "Deployment", prefix: "$name"}, {kind: "Service", prefix: "$name"}},
-		siteStorage...),
-
-	malformed: []string{siteWithLongName},
-	afterUsual: testsBySituation{
-		// The deletion only ends if the namespace also accepts the pod of the backup.
-		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
-	},
-}
-
-// StatefulReconciler combines the storage, the migration and the last backup.
-var statefulRow = row{
-	name:    "stateful",
-	sources: []string{"test/internal/copied/guides/stateful.go"},
-	setUp: func(_ *fixture, mgr ctrl.Manager) error {
-		r := &copied.StatefulReconciler{Client: mgr.GetClient()}
-		return r.SetupWithManager(mgr)
-	},
-
-	prerequisites: []string{loginSecret},
-	object:        site,
-	children: append([]child{
-		{kind: "Job", prefix: "$name-migrate", keepsEdits: true},
-		{kind: "Deployment", prefix: "$name"},
-		{kind: "Service", prefix: "$name"},
-	}, siteStorage...),
-
-	malformed: []string{
-		siteWithLongName,
-		`{kind: Site, metadata: {name: bad-secret}, spec: {image: example.com/blog, secretName: a/b}}`, // not a valid name
-	},
-	afterUsual: testsBySituation{
-		// The deletion only ends if the namespace also accepts the pod of the backup.
-		restricted: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
-		// The restored Site must recognize the restored PVC as its own.
-		restore: func(f *fixture) { f.deleteAndWait(f.validObject("one")) },
-	},
 }
 
 // This reconciler has no children. It copies the user's name from a Secret to the Site's status.

@@ -13,7 +13,7 @@ import (
 // People copy the examples and the code of the guides, so that code must cause no warning.
 func TestExamplesAndGuidesHaveNoMarkerWarnings(t *testing.T) {
 	const root = "../../../../"
-	dirs := []string{root + "examples/guides", root + "examples", root + "test/internal/copied/guides"}
+	dirs := []string{root + "examples/guides", root + "examples"}
 	modules, _ := filepath.Glob(root + "examples/*/go.mod") // the pattern is valid
 	for _, module := range modules {
 		dirs = append(dirs, filepath.Dir(module))
