@@ -11,10 +11,8 @@ import (
 	"slices"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"golang.org/x/tools/txtar"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/rescaffold"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
@@ -75,30 +73,10 @@ func replaceBaseCommand(ts *testscript.TestScript, _ bool, args []string) {
 
 // releaseCommand implements "release NUMBER", which pretends that this release wrote the record.
 func releaseCommand(ts *testscript.TestScript, _ bool, args []string) {
-	release := args[0]
 	files := draft.New(ts.MkAbs("."))
-
-	if release == scaffold.PlainRelease {
-		writePlainRelease(ts, files)
-	} else {
-		record, err := scaffold.ReadRecord(files)
-		ts.Check(err)
-		record.Release = release
-		record.Write(files)
-	}
-	ts.Check(files.Flush())
-}
-
-// writePlainRelease writes the scaffold of release 0.6.0, whose record was a plain txtar archive.
-func writePlainRelease(ts *testscript.TestScript, files *draft.Draft) {
-	// ParseRecord restores that scaffold from the PROJECT file alone, as TestPlainRecord verifies.
-	record, err := scaffold.ParseRecord([]byte("-- PROJECT --\n" + ts.ReadFile(project.ConfigFile)))
+	record, err := scaffold.ReadRecord(files)
 	ts.Check(err)
-
-	var archive txtar.Archive
-	for _, name := range record.Base.Names() {
-		files.Write(name, record.Base[name])
-		archive.Files = append(archive.Files, txtar.File{Name: name, Data: record.Base[name]})
-	}
-	files.Write(scaffold.BaseFile, txtar.Format(&archive))
+	record.Release = args[0]
+	record.Write(files)
+	ts.Check(files.Flush())
 }

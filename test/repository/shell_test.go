@@ -7,7 +7,6 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -99,8 +98,7 @@ func TestShellBlocksWorkInZsh(t *testing.T) {
 	for _, ext := range []string{".md", ".txtar", ".txt"} {
 		seen := 0
 		for path, text := range readAll(t, ext) {
-			// Files named base-* hold the templates of earlier releases, which cannot change.
-			if strings.Contains(path, "testdata") || strings.HasPrefix(filepath.Base(path), "base-") {
+			if strings.Contains(path, "testdata") {
 				continue
 			}
 			if ext != ".md" {

@@ -14,52 +14,11 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// collisions lists features that newer scaffolds add, and that a user may already have added by
-// hand, such as a PodDisruptionBudget. If the two are in different places, git reports no conflict,
-// and the project ends up with both. So whenever a merge adds an entry's text to its file, the user
-// is shown the advice.
-var collisions = []struct{ file, text, advice string }{
-	{
-		"config/manager/manager.yaml", "kind: PodDisruptionBudget",
-		"config/manager/manager.yaml now has a PodDisruptionBudget. " +
-			"If you already have one, delete one of them: a pod covered by two cannot be evicted.",
-	},
-	{
-		"Makefile", "\nimage:",
-		"The Makefile now has an image target, which builds on BASE_IMAGE and ignores the Dockerfile. " +
-			"If you already have such a target, rename one of them.",
-	},
-	{
-		"Makefile", "\ndocker-push:",
-		"The Makefile now has a docker-push target, and the variable CONTAINER_TOOL. If you already define these, rename or delete yours.",
-	},
-	{
-		"Makefile", "\ncoverage:",
-		"The Makefile now has a coverage target. If you already have one, rename or delete one of them.",
-	},
-	{
-		"Makefile", "\nNAMESPACE_TOOL",
-		"make deploy and make undeploy now leave a shared namespace alone, and pass kubectl the manifests without Namespaces.\n" +
-			"Check your own commands: applying dist/install.yaml relabels the namespace, and deleting it deletes the namespace.\n" +
-			"Running kubectl apply --prune with bin/deploy.yaml can also delete the namespace.",
-	},
-}
-
-// adviseOnCollisions adds the advice for each entry of collisions whose text this merge adds.
-func (m *Merge) adviseOnCollisions(merged *changeSet) {
-	for _, c := range collisions {
-		isNew := !bytes.Contains(merged.base[c.file], []byte(c.text)) && bytes.Contains(merged.fresh[c.file], []byte(c.text))
-		if isNew && m.project.Files.Has(c.file) {
-			m.advice = append(m.advice, c.advice)
-		}
-	}
-}
-
 // adviseOnNamespaces suggests rerunning wherry add namespaces if the merge adds RBAC files, because
 // the existing overlay may not account for their ClusterRoles.
 func (m *Merge) adviseOnNamespaces() {
 	_, hasOverlay := m.project.Kustomization(project.NamespacesConfig)
-	if hasOverlay && slices.ContainsFunc(m.added, func(name string) bool { return path.Dir(name) == rbacConfig }) {
+	if hasOverlay && slices.ContainsFunc(m.added, func(name string) bool { return path.Dir(name) == "config/rbac" }) {
 		m.advice = append(m.advice,
 			"Run wherry add namespaces again with your namespaces, so that config/namespaces leaves out the new ClusterRoles.")
 	}

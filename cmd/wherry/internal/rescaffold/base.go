@@ -5,7 +5,6 @@ package rescaffold
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -44,38 +43,37 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
+// oldestMergeable is the oldest release whose scaffold this command merges. Older scaffolds need
+// special cases, which Wherry 0.23.0 has.
+const oldestMergeable = "0.17.0"
+
+const viaOlderCommand = "first merge with Wherry 0.23.0: see docs/upgrading.md#from-a-release-before-0170 in Wherry"
+
+var errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control.\n" +
+	"If the project has never had that file, " + viaOlderCommand + ".\n" +
+	"Or run wherry upgrade, and copy what you want from the differences above. " +
+	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
+	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
+
 // readRecord returns the project's copy of the scaffold that it last received, which serves as the
-// merge base. Projects from early releases have no such record. For them, readRecord uses the files
-// of the commit that wherry new made, and warns the user.
-//
-// needsRewrite is set if the record is missing or in an old format, and so must be written even if
-// the scaffold has not changed.
-func (m *Merge) readRecord(ctx context.Context, repo repository) (record scaffold.Record, needsRewrite bool, err error) {
-	record, err = scaffold.ReadRecord(m.project.Files)
-	if errors.Is(err, fs.ErrNotExist) {
-		m.advice = append(m.advice, amendedAdvice)
-		base, err := repo.firstCommit(ctx, m.project.Config.Name())
-		return scaffold.Record{Base: base}, true, err
-	}
-	if err != nil {
-		return scaffold.Record{}, false, err
-	}
-
-	if semver.Compare("v"+record.Release, "v"+origin.Number) > 0 {
-		return scaffold.Record{}, false, fmt.Errorf("the project's scaffold is from Wherry %s, "+
+// merge base.
+func (m *Merge) readRecord() (scaffold.Record, error) {
+	record, err := scaffold.ReadRecord(m.project.Files)
+	switch release := "v" + record.Release; {
+	case errors.Is(err, fs.ErrNotExist):
+		return record, errNoBase
+	case err != nil:
+		return record, err
+	case semver.Compare(release, "v"+origin.Number) > 0:
+		return record, fmt.Errorf("the project's scaffold is from Wherry %s, "+
 			"and merging the one from Wherry %s would undo fixes: install a newer command", record.Release, origin.Number)
+	case semver.Compare(release, "v"+oldestMergeable) < 0:
+		return record, fmt.Errorf("the project's scaffold is from Wherry %s, so %s", record.Release, viaOlderCommand)
+	case semver.Compare(release, "v0.23.0") <= 0 && record.Base.HasFlowStyle():
+		// That merge may have withheld changes on purpose, which must not be reported as missing.
+		record.Previous = nil
 	}
-	if record.Release != scaffold.PlainRelease {
-		return record, false, nil
-	}
-
-	// PlainRelease, the first release to write a record, did not store the previous base. If it ever
-	// merged into this project, it must have started from the first commit.
-	record.Previous, err = repo.firstCommit(ctx, m.project.Config.Name())
-	if errors.Is(err, errNoBase) {
-		return record, true, nil
-	}
-	return record, true, err
+	return record, nil
 }
 
 // resumeLastMerge returns the old scaffold to merge from, which is normally record.Base. However,
@@ -94,15 +92,10 @@ func (m *Merge) resumeLastMerge(record scaffold.Record) scaffold.Base {
 	return record.Base
 }
 
-// updateRecord replaces the project's record, old, with one that makes m.fresh the base of the next
-// merge. If the scaffold is unchanged, it writes a record only if needsRewrite is set.
-func (m *Merge) updateRecord(old scaffold.Record, needsRewrite bool) {
-	scaffoldChanged := !maps.EqualFunc(old.Base, m.fresh, bytes.Equal)
-	switch {
-	case scaffoldChanged:
+// updateRecord makes m.fresh the base of the next merge, if it differs from the base in old.
+func (m *Merge) updateRecord(old scaffold.Record) {
+	if !maps.EqualFunc(old.Base, m.fresh, bytes.Equal) {
 		scaffold.Record{Base: m.fresh, Previous: m.base}.Write(m.project.Files)
-	case needsRewrite:
-		scaffold.Record{Base: m.fresh, Previous: old.Previous}.Write(m.project.Files)
 	}
 }
 

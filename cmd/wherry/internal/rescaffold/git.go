@@ -16,23 +16,8 @@ import (
 	"strings"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
-
-var errNoBase = errors.New("there is no base for a merge: the project has neither " + scaffold.BaseFile +
-	" nor the unchanged commit that wherry new made.\n" +
-	"In a shallow clone, run git fetch --unshallow and repeat the command.\n" +
-	"Otherwise, run wherry upgrade, and copy what you want from the differences above. " +
-	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
-	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
-
-// amendedAdvice is shown whenever the project's first commit serves as the merge base. If the user
-// has amended that commit, the merge can undo their edits, and firstCommit cannot always detect
-// this (for example, after git commit --amend --reset-author).
-const amendedAdvice = "The base of this merge was the commit that wherry new made. " +
-	"If you have amended that commit with your own edits, the merge may have undone them, so check git diff."
 
 // A repository is the git repository that contains a project. Names are relative to the project.
 type repository struct{ dir string }
@@ -93,67 +78,6 @@ func (r repository) untracked(ctx context.Context, names []string) (visible, ign
 
 	ignored, err = r.list(ctx, slices.Concat(others, []string{"--ignored", "--"}, names)...)
 	return visible, ignored, err
-}
-
-// firstCommit returns the scaffold as it was in the commit that wherry new made for the named
-// project. This is the merge base for projects that keep no copy of their scaffold. It returns
-// errNoBase if the history has no such commit, or if the commit appears to have been amended.
-func (r repository) firstCommit(ctx context.Context, name string) (scaffold.Base, error) {
-	roots, err := r.list(ctx, "log", "-z", "--max-parents=0", "--no-show-signature", "--format=%H %at %ct %B", "HEAD", "--")
-	if err != nil {
-		return nil, err
-	}
-
-	for _, root := range roots {
-		// The fields are the hash, the author time, the commit time and the message.
-		//
-		// If the two times differ, the commit was amended or squashed. It may then contain the
-		// user's edits, which the merge would mistake for the old scaffold and undo.
-		fields := strings.SplitN(root, " ", 4)
-		if subject, _, _ := strings.Cut(fields[3], "\n"); subject != scaffold.FirstCommit || fields[1] != fields[2] {
-			continue
-		}
-
-		base, err := r.filesOf(ctx, fields[0])
-		if err != nil {
-			return nil, err
-		}
-
-		// Check the name, because a repository can contain the histories of several projects.
-		config, err := project.ParseConfig(base[project.ConfigFile])
-		if err == nil && config.Name() == name {
-			return base, nil
-		}
-	}
-	return nil, errNoBase
-}
-
-// filesOf returns the scaffold's files in commit. It reads them from the root of the tree, because
-// the project may have been moved to a subdirectory since.
-func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, error) {
-	names, err := r.list(ctx, "ls-tree", "-r", "-z", "--full-tree", "--name-only", commit)
-	if err != nil {
-		return nil, err
-	}
-
-	base := scaffold.Base{}
-	for _, name := range names {
-		if !scaffold.InBase(name) && name != scaffold.BaseFile {
-			continue
-		}
-		base[name], err = tool.Command(ctx, r.dir, "git", "cat-file", "blob", commit+":"+name).Output()
-		if err != nil {
-			return nil, fmt.Errorf("read %s of commit %s: %w", name, commit, err)
-		}
-	}
-	if base[scaffold.BaseFile] == nil {
-		return base, nil
-	}
-
-	// If the commit includes a scaffold.BaseFile, prefer the scaffold recorded there, which is free of
-	// user edits even if the commit was amended.
-	record, err := scaffold.ParseRecord(base[scaffold.BaseFile])
-	return record.Base, err
 }
 
 // mergeText applies the changes between base and fresh to own, the user's file, with git

@@ -37,14 +37,13 @@ func (m *Merge) miss(name string, before, after []byte) {
 // are missing, the user has probably declined them.
 //
 // The check is needed because record, which the previous merge wrote, can outlive the rest of that
-// merge. For example, when an older project is merged for the first time, the record is a new,
-// untracked file, so it survives git reset --hard.
+// merge, for example if git ignores it or the user commits it alone.
 func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]missedChange, discarded bool) {
 	if len(record.Previous) == 0 {
 		return nil, false
 	}
 
-	offered := m.withholdChanges(record.Previous, record.Base)
+	offered := withholdChanges(record.Previous, record.Base)
 	missed = map[string]missedChange{}
 	accepted, declined := 0, 0
 	for _, name := range offered.base.Names() {

@@ -7,15 +7,12 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
-	_ "embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"go/format"
 	"io"
 	"slices"
 	"strings"
-	"text/template"
 
 	"golang.org/x/tools/txtar"
 
@@ -25,19 +22,14 @@ import (
 )
 
 const (
-	// PlainRelease is the only release that wrote BaseFile as plain text. Later releases compress it.
-	PlainRelease = "0.6.0"
+	// plainRelease is the only release that wrote BaseFile as plain text. Later releases compress it.
+	plainRelease = "0.6.0"
 
 	packedEntry   = "scaffold.txtar.gz.base64"
 	recordComment = "This is the scaffold without your edits. wherry upgrade --scaffold needs it as the base of its merge.\n" +
 		"Commit this file, and do not edit it. It is packed, so that replacing a text in all files does not change it.\n" +
 		"To read it: sed '1,/^-- /d' " + BaseFile + " | base64 --decode | gunzip\n"
 )
-
-// plainBase is the scaffold of PlainRelease as a template. See restorePlain.
-//
-//go:embed base-0.6.0.txtar
-var plainBase string
 
 // A Record is the unedited copy of the scaffold that a project keeps in its BaseFile. wherry
 // upgrade --scaffold reads it to find out what has changed in the templates since.
@@ -75,7 +67,7 @@ func ParseRecord(text []byte) (record Record, err error) {
 	case entries[packedEntry] != nil:
 		record, err = unpack(entries[packedEntry])
 	case entries[project.ConfigFile] != nil:
-		record, err = restorePlain(entries[project.ConfigFile])
+		record = Record{Release: plainRelease, Base: entries}
 	}
 
 	if err == nil && record.Base[project.ConfigFile] == nil {
@@ -115,40 +107,6 @@ func unpack(packed []byte) (Record, error) {
 		Base:     entriesOf(archive, "base/"),
 		Previous: entriesOf(archive, "previous/"),
 	}, nil
-}
-
-// restorePlain rebuilds the Record that PlainRelease wrote, from that release's template and the
-// names in the record's PROJECT file.
-//
-// The other files in a plain-text record cannot be trusted, because a project-wide search and
-// replace changes them too. For example, if the user raised the memory limit that way, a merge
-// would mistake the new limit for the old scaffold's and revert it. The git history is no help,
-// because the edit may predate the record's first commit.
-//
-// Edited names in PROJECT do no harm, because the new scaffold is written with the same names.
-func restorePlain(configFile []byte) (Record, error) {
-	config, err := project.ParseConfig(configFile)
-	if err != nil {
-		return Record{}, err
-	}
-
-	values := project.Values{Module: config.Module(), Project: config.Name()}
-	if own := config.Own(); len(own) > 0 {
-		values = (&project.Project{Config: config}).Values(own[0])
-		values.Webhooks = Like(config).Webhooks
-	}
-
-	var text bytes.Buffer
-	err = template.Must(template.New(PlainRelease).Parse(plainBase)).Execute(&text, values)
-	if err != nil {
-		return Record{}, err
-	}
-
-	base := entriesOf(txtar.Parse(text.Bytes()), "")
-	base[project.ConfigFile] = configFile
-	const program = project.Program + "/main.go"
-	base[program], err = format.Source(base[program]) // the import order depends on the names
-	return Record{Release: PlainRelease, Base: base}, err
 }
 
 // Write writes r into the project's BaseFile.

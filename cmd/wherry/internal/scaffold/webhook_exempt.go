@@ -5,7 +5,6 @@ package scaffold
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
@@ -39,33 +38,18 @@ func keepExempt(p *project.Project, v project.Values) error {
 	if err != nil {
 		return err
 	}
-	return keepSelectors(p)
+	return checkSelectors(p)
 }
 
-// keepSelectors upgrades a config/namespaces overlay from an earlier release. The old overlay
-// replaces each webhook's entire namespaceSelector, which would remove the exemption.
-func keepSelectors(p *project.Project) error {
+// checkSelectors rejects a config/namespaces overlay that replaces each webhook's entire
+// namespaceSelector, which would remove the exemption.
+func checkSelectors(p *project.Project) error {
 	name, exists := p.Kustomization(project.NamespacesConfig)
 	if !exists {
 		return nil
 	}
-	text, err := p.Files.Read(name)
-	if err != nil {
-		return err
-	}
 
-	// Make the overlay append a single expression instead. kustomize appends it because no existing
-	// expression has the key WATCHED.
-	const source, target = "{kind: WatchedNamespaces, fieldPath: selector", "webhooks.*.namespaceSelector"
-	if strings.Contains(string(text), source+"}") {
-		update := strings.NewReplacer(
-			source+"}", source+".matchExpressions.0}",
-			"["+target+"]", `["`+target+`.matchExpressions.[key=WATCHED]"]`,
-		)
-		p.Files.Write(name, []byte(update.Replace(string(text))))
-	}
-
-	// The text replacement misses an overlay that the user has reformatted, so check the result.
+	const target = "webhooks.*.namespaceSelector"
 	file, err := p.ReadYAML(name)
 	if err != nil {
 		return err
