@@ -85,9 +85,6 @@ lacks them, copy them from examples/operator in Wherry's repository. The merge b
 stored in hack/scaffold.txtar, which is compressed so that a project-wide search and
 replace cannot change it by accident.
 
-A project created before 0.16.0 keeps the two-minute waits and the lenient readSample in
-its tests. For the newer test setup, see test/e2e/e2e_test.go in examples/operator.
-
 After the merge, the command checks the result:
 
   - It renders your kustomize overlays in config, and fails if the merge has broken one.
