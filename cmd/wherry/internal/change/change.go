@@ -23,9 +23,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
@@ -88,8 +85,6 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 		return Report{}, err
 	}
 
-	p.WithoutKeep = !canUse(ctx, p.Files.Dir, "controller/keep", "Status")
-	p.WithoutOwnStatus = p.WithoutKeep || !canUse(ctx, p.Files.Dir, "controller/builder", "IgnoreOwnStatus")
 	stale := p.StaleEntries()
 	result, err := verb.Apply(ctx, p)
 	if err != nil {
@@ -122,23 +117,6 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 	// The report does not mention generated files.
 	removed := slices.DeleteFunc(p.Files.Removed(), func(name string) bool { return strings.Contains(name, project.GeneratedPrefix) })
 	return Report{result, p.Files.Written(), removed, hasCompileErrors}, err
-}
-
-// canUse reports whether new code in the project in dir can use the declaration called name from
-// the Wherry package pkg. It may be unavailable because the project uses an older Wherry than this
-// command, or because its vendor directory lacks the package.
-func canUse(ctx context.Context, dir, pkg, name string) bool {
-	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
-	defer cancel()
-
-	folder, err := tool.RunInWorkspace(ctx, dir, "go", "list", "-find", "-f", "{{.Dir}}", origin.Root+"/"+pkg)
-	if err != nil {
-		return false
-	}
-
-	library := project.Project{Files: draft.New(folder)}
-	files, _ := library.GoFolder(".") // treat an unreadable package as empty
-	return slices.ContainsFunc(files, func(file *gosource.File) bool { return slices.Contains(file.Declarations(), name) })
 }
 
 // warning matches a warning printed by the Makefile, including its indented continuation lines.

@@ -34,12 +34,6 @@ type Project struct {
 	Files  *draft.Draft
 	Config *Config
 
-	// WithoutKeep is set if package controller/keep is not available to the project, for example
-	// because it uses an older Wherry. New code must then avoid that package, and also TrackReads,
-	// which was added in the same release.
-	WithoutKeep bool
-	// WithoutOwnStatus is like WithoutKeep, but for builder.IgnoreOwnStatus.
-	WithoutOwnStatus bool
 	// FlowStyle is set if new manifests should use flow style, to match the project's ManagerFile.
 	FlowStyle bool
 }

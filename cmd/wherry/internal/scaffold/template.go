@@ -58,12 +58,7 @@ func checkLibrary(ctx context.Context, p *project.Project, template string) erro
 			template, templateRelease, release)
 	}
 
-	err := checkVendored(p, origin.Root+"/controller/keep")
-	if err == nil && p.WithoutOwnStatus {
-		return fmt.Errorf("the template %s needs Wherry %s or later, but this project's Wherry is older or cannot be found: "+
-			"run wherry upgrade first", template, templateRelease)
-	}
-	return err
+	return checkVendored(p, origin.Root+"/controller/keep")
 }
 
 // addFromTemplate writes a kind from the named template. The kind's API package must exist.

@@ -25,9 +25,8 @@ func TestTemplatesAcceptUnexportedFields(t *testing.T) {
 	dir := moduleWithUnexportedFields(t)
 
 	for name, pkg := range map[string]string{
-		"copyFields":       "./api/v2",
-		"plain controller": "./internal/controller",
-		"conversion test":  "./test/e2e",
+		"copyFields":      "./api/v2",
+		"conversion test": "./test/e2e",
 	} {
 		t.Run(name, func(t *testing.T) {
 			output, err := tool.Run(t.Context(), dir, "go", "test", "-vet=off", pkg)
@@ -62,9 +61,9 @@ func moduleWithUnexportedFields(t *testing.T) string {
 	typesInV2 = bytes.ReplaceAll(typesInV2, []byte("onlyInv1"), []byte("onlyInv2"))
 	entries := append(archive.Files, txtar.File{Name: "api/v2/box_types.go", Data: typesInV2})
 
-	// v1 is the conversion hub and has the controller. v2 converts to and from it.
+	// v1 is the conversion hub. v2 converts to and from it.
 	for version, templates := range map[string][]string{
-		"v1": {"package", "hub", "controller_plain"},
+		"v1": {"package", "hub"},
 		"v2": {"package", "spoke", "copyfields", "spoke_test"},
 	} {
 		rendered, err := project.Execute(project.Values{
