@@ -10,8 +10,8 @@ tests:
   - {series: 'leader_election_master_status{job="well",name="a",pod="2"}', values: 1+0x30}
   - {series: 'workqueue_depth{job="sick",controller="a"}', values: 200+10x30}
   - {series: 'workqueue_depth{job="well",controller="a"}', values: 900-10x30}
-  - {series: 'wherry_reconcile_loops_total{job="sick",controller="a"}', values: 0+0x10 1+0x20}
-  - {series: 'wherry_reconcile_loops_total{job="well",controller="a"}', values: 0+0x30}
+  - {series: 'wherry_looping_objects{job="sick",controller="a"}', values: 0+0x10 1+0x20}
+  - {series: 'wherry_looping_objects{job="well",controller="a"}', values: 0+0x30}
   - {series: 'wherry_webhook_certificate_expiry_timestamp_seconds{job="sick"}', values: 86400+0x30}
   - {series: 'wherry_webhook_certificate_expiry_timestamp_seconds{job="well"}', values: 8640000+0x30}
   promql_expr_test:
@@ -22,7 +22,6 @@ tests:
 - name: a loop that began before the first scrape is reported until it ends, after three hours
   interval: 1m
   input_series:
-  - {series: 'wherry_reconcile_loops_total{job="a",controller="a"}', values: 1+0x240}
   - {series: 'wherry_looping_objects{job="a",controller="a"}', values: 1+0x89 0 1+0x89 0+0x59} # it pauses once
   promql_expr_test:
   - {expr: &firing 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: &loop [{labels: '{alertname="OperatorReconcileLoop",job="a"}', value: 1}]}
@@ -33,7 +32,6 @@ tests:
 - name: a loop that has ended is not reported for the rest of the hour
   interval: 1m
   input_series:
-  - {series: 'wherry_reconcile_loops_total{job="a",controller="a"}', values: 0+0x9 1+0x30}
   - {series: 'wherry_looping_objects{job="a",controller="a"}', values: 0+0x9 1 1 0+0x28}
   promql_expr_test:
   - {expr: *firing, eval_time: 11m, exp_samples: *loop}

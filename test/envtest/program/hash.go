@@ -15,10 +15,6 @@ import (
 	"strings"
 )
 
-// A fileFilter selects files and directories by their slash-separated paths within the API server's
-// module.
-type fileFilter func(name string) bool
-
 // isBuildInput reports whether a file or directory can affect the API server binary. Files of
 // unknown types count as inputs, because they may be embedded, and a needless build is better than
 // a wrong binary.
@@ -33,19 +29,15 @@ func isBuildInput(name string) bool {
 	if strings.HasPrefix(base, ".") || strings.HasSuffix(base, "~") || base == "testdata" {
 		return false
 	}
-	return isNotTest(name) && !slices.Contains([]string{".md", ".test", ".prof"}, path.Ext(base))
+	return !strings.HasSuffix(name, "_test.go") && !slices.Contains([]string{".md", ".test", ".prof"}, path.Ext(base))
 }
 
-// isNotTest selects everything but test files. Releases up to 0.9.0 used this filter for the hash
-// that names a directory of prebuilt binaries, so it is still needed to find those directories.
-func isNotTest(name string) bool { return !strings.HasSuffix(name, "_test.go") }
-
 // sourceID identifies a version of the API server's source, so that a binary built from the same
-// source can be found. It hashes the names and contents of the files in dir that filter selects,
+// source can be found. It hashes the names and contents of the files in dir that isBuildInput selects,
 // and gives the same result on every machine.
-func sourceID(dir string, filter fileFilter) (string, error) {
+func sourceID(dir string) (string, error) {
 	var manifest []byte
-	err := walk(dir, filter, func(name string, _ fs.DirEntry) error {
+	err := walk(dir, func(name string, _ fs.DirEntry) error {
 		content, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return err
@@ -59,16 +51,16 @@ func sourceID(dir string, filter fileFilter) (string, error) {
 	return fmt.Sprintf("source-%.6x", sha256.Sum256(manifest)), err
 }
 
-// walk calls visit for each file below dir that filter selects, in lexical order. It skips the
-// directories that filter rejects.
-func walk(dir string, filter fileFilter, visit func(name string, d fs.DirEntry) error) error {
+// walk calls visit for each file below dir that isBuildInput selects, in lexical order. It skips the
+// directories that isBuildInput rejects.
+func walk(dir string, visit func(name string, d fs.DirEntry) error) error {
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
-		case d.IsDir() && !filter(name):
+		case d.IsDir() && !isBuildInput(name):
 			return fs.SkipDir
-		case d.IsDir() || !filter(name):
+		case d.IsDir() || !isBuildInput(name):
 			return nil
 		}
 		return visit(name, d)

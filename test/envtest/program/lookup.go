@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 )
 
@@ -67,47 +66,25 @@ func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target
 // EnvPrebuilt. It verifies the download against the mirror's own checksums, because a team's own
 // build of a release is not identical to the published binary.
 func (s source) installFromMirror(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
-	names, err := s.directoryNames()
+	id, err := s.id()
 	if err != nil {
 		return err
 	}
 
-	var missingErr error
-	for _, name := range names {
-		err := remote.sub(name).installListed(ctx, target, progress)
-		if !isMissing(err) {
-			return err // success, or a failure that ends the search
-		}
-		missingErr = errors.Join(missingErr, err)
+	missingErr := remote.sub(id).installListed(ctx, target, progress)
+	if !isMissing(missingErr) {
+		return missingErr // success, or a failure that ends the search
 	}
 
 	// The last release's binaries are also suitable if the server's source hasn't changed since. Try
 	// them last, because comparing the source may require the network.
-	if s.release.Tag == "" || slices.Contains(names, s.release.Tag) {
+	if s.release.Tag == "" || id == s.release.Tag {
 		return missingErr
 	}
 	if err := s.checkReleased(ctx); err != nil {
 		return errors.Join(missingErr, err)
 	}
 	return remote.sub(s.release.Tag).installListed(ctx, target, progress)
-}
-
-// directoryNames returns the subdirectories of a mirror that may hold binaries built from s. The
-// first is the one that BuildFor writes. The others are the names that releases up to 0.9.0 used.
-func (s source) directoryNames() ([]string, error) {
-	id, err := s.id()
-	if err != nil || s.folder == "" {
-		return []string{id}, err
-	}
-
-	names := []string{id}
-	if oldID, err := sourceID(s.folder, isNotTest); err == nil && oldID != id {
-		names = append(names, oldID)
-	}
-	if isPlaceholder(s.version) {
-		names = append(names, s.version)
-	}
-	return names, nil
 }
 
 // isMissing reports whether err means that the server is working but doesn't have the binary. Any

@@ -21,7 +21,7 @@ const Env = "WHERRY_APISERVER"
 // their time. In a module with a vendor directory, add -mod=readonly after "go run".
 const BuildCommand = "go run " + self + "/envtest/build"
 
-// buildAdvice is how errors name BuildCommand, whose value is released API and cannot change.
+// buildAdvice is how errors name BuildCommand.
 const buildAdvice = `"` + BuildCommand + `" (with a vendor directory, use go run -mod=readonly)`
 
 // Find returns the path of the API server program: the one that Env names, or

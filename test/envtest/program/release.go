@@ -61,7 +61,7 @@ func (s source) checkReleased(ctx context.Context) error {
 		}
 	}
 
-	id, err := sourceID(dir, isBuildInput)
+	id, err := sourceID(dir)
 	if err != nil {
 		return err
 	}

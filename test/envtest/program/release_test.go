@@ -182,22 +182,14 @@ func TestReleaseIsCheckedAgainstTheRecord(t *testing.T) {
 	}
 }
 
-// Directories of binaries that users have built with release 0.9.0 are still found by their names.
+// A mirror has a directory for each version.
 func TestExistingDirectoriesOfBinaries(t *testing.T) {
-	clone := t.TempDir()
-	write(t, clone, map[string]string{
-		"README.md": "page\n", "go.sum": "", "main.go": "package main\n", "x_test.go": "",
-	})
-	const oldHashOfClone = "source-c59eee5571a7"
-
 	for name, tc := range map[string]struct {
 		source source
 		dir    string
 	}{
-		"clone":                       {source: source{folder: clone}, dir: oldHashOfClone},
 		"own build of a release":      {source: source{version: releaseTag}, dir: releaseTag},
 		"commit":                      {source: source{version: laterCommit}, dir: laterCommit},
-		"vendored clone":              {source: source{folder: clone, version: "v0.1.0"}, dir: "v0.1.0"},
 		"vendored clone that is gone": {source: source{version: "v0.1.0"}, dir: "v0.1.0"},
 	} {
 		t.Run(name, func(t *testing.T) {

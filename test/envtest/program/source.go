@@ -54,7 +54,7 @@ func (s source) stamp() (string, error) {
 		return s.version, nil
 	}
 	sum := sha256.New()
-	err := walk(s.folder, isBuildInput, func(name string, d fs.DirEntry) error {
+	err := walk(s.folder, func(name string, d fs.DirEntry) error {
 		info, err := d.Info()
 		if err != nil {
 			return err
@@ -71,7 +71,7 @@ func (s source) id() (string, error) {
 	if s.folder == "" {
 		return s.version, nil
 	}
-	return sourceID(s.folder, isBuildInput)
+	return sourceID(s.folder)
 }
 
 // fetch returns a folder to build in, and what removes it again. The folders of

@@ -6,7 +6,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,16 +16,8 @@ import (
 const dataVariable = "WHERRY_DATA_DIR"
 
 // dataDir returns the absolute path of the cluster's data directory, which defaults to .wherry.
-func dataDir(warnings io.Writer) (string, error) {
-	dir, isSet := os.LookupEnv(dataVariable)
-
-	// The API server's errors suggest make run DATA=DIR, but the Makefiles of older projects do not
-	// pass DATA on. Only warn in that case, because such a Makefile may use DATA for something
-	// else. MAKEFLAGS contains the variables from make's command line.
-	if !isSet && strings.Contains(" "+os.Getenv("MAKEFLAGS"), " DATA=") {
-		_, _ = fmt.Fprintf(warnings, "warning: this Makefile does not use DATA for the cluster's data directory. "+
-			"Set %s instead.\n", dataVariable)
-	}
+func dataDir() (string, error) {
+	dir := os.Getenv(dataVariable)
 
 	// zsh does not expand the tilde in make run DATA=~/x.
 	if dir == "~" || strings.HasPrefix(dir, "~/") {

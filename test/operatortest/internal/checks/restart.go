@@ -98,7 +98,7 @@ func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
 func (c restartCheck) changesBetween(ctx context.Context, before, after written.State) ([]written.Field, error) {
 	var changes []written.Field
 	for _, field := range after.ChangedSince(before) {
-		if slices.ContainsFunc(c.Except, func(exception string) bool { return after.Covers(exception, field) }) {
+		if slices.ContainsFunc(c.Except, field.IsWithin) {
 			continue
 		}
 

@@ -4,10 +4,7 @@
 package container
 
 import (
-	"errors"
-	"fmt"
 	"io"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -75,17 +72,4 @@ func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []stri
 		}
 	}
 	return append(args, c.options.Args...), env
-}
-
-// StrayArgumentHint returns a hint to append to the error of a readiness probe that got no
-// response, or "" if it has none. Operators generated before 0.17.0 ignore every flag after a
-// positional argument. That includes the probe address, so the operator listens on the wrong port.
-func (c *Container) StrayArgumentHint(probeErr error) string {
-	_, isUnreachable := errors.AsType[*url.Error](probeErr)
-	isFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") }
-	words := slices.DeleteFunc(slices.Concat(c.project.Pod.Container.Args, c.options.Args), isFlag)
-	if !isUnreachable || len(words) == 0 || c.project.Layout.IsMigrated() {
-		return ""
-	}
-	return fmt.Sprintf("\nIt may ignore all flags after one of the arguments %q. Write --name=value, in quotes if it has a comma", words)
 }

@@ -115,47 +115,6 @@ func TestWriteOfOnlyTheMetadataKeepsWhatIsKnown(t *testing.T) {
 	state := log.State()
 	secret := state.Objects[Key{GroupVersionKind: secretKind, NamespacedName: types.NamespacedName{Name: "a"}}]
 	expect.Equal(t, "has the annotation", state.Has("Secret.metadata.annotations.started"), true)
-	expect.Equal(t, "has the kind that was sent", state.Has("PartialObjectMetadata"), true)
-	expect.Equal(t, "that kind has the data", state.Has("PartialObjectMetadata.data.token"), false)
-	createdAnew := Field{Key: Key{GroupVersionKind: secretKind, NamespacedName: types.NamespacedName{Name: "a"}}, Change: ObjectCreated}
-	expect.Equal(t, "that kind covers the creation", state.Covers("PartialObjectMetadata", createdAnew), false)
 	expect.Equal(t, "has the data", state.Has("Secret.data.token"), true)
 	expect.Equal(t, "time of creation", secret.CreatedAt, creation.At)
-}
-
-// The exception PartialObjectMetadata covers only what such a write has changed, even if a write of
-// the whole object changes the metadata too.
-func TestExceptionPartialObjectMetadata(t *testing.T) {
-	tests := map[string]struct{ afterRestart []Request }{
-		"the whole object is written first": {afterRestart: []Request{
-			secretWrite("uid-1", `"whole": "new", "partial": "old"`),
-			metadataWrite(secretKind, "uid-1", `"whole": "new", "partial": "new"`),
-		}},
-		"the whole object is written last": {afterRestart: []Request{
-			metadataWrite(secretKind, "uid-1", `"whole": "old", "partial": "new"`),
-			secretWrite("uid-1", `"whole": "new", "partial": "new"`),
-		}},
-		"both writes remove their field": {afterRestart: []Request{
-			metadataWrite(secretKind, "uid-1", `"whole": "old"`),
-			secretWrite("uid-1", ""),
-		}},
-	}
-	for name, tc := range tests {
-		t.Run(name, func(t *testing.T) {
-			log := NewLog()
-			log.Add(secretWrite("uid-1", `"whole": "old", "partial": "old"`))
-			before := log.State()
-
-			for _, request := range tc.afterRestart {
-				log.Add(request)
-			}
-
-			after := log.State()
-			covered := map[string]bool{}
-			for _, field := range after.ChangedSince(before) {
-				covered[field.Path] = after.Covers("PartialObjectMetadata", field)
-			}
-			expect.Equal(t, "covered fields", covered, map[string]bool{".metadata.annotations.partial": true, ".metadata.annotations.whole": false})
-		})
-	}
 }
