@@ -67,7 +67,7 @@ var nonLibraryDirs = []string{
 	"cmd", "compat", "examples", "test/apiparity", "test/bench", "test/integration", "test/release",
 }
 
-// A released package can never be removed, so none may become public by accident. The importable
+// No package may become public by accident. The importable
 // packages of the repository must be exactly those listed above.
 func TestPublicPackages(t *testing.T) {
 	var found []string

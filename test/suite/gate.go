@@ -20,7 +20,7 @@ var gate = []group{
 		flags:    short,
 	},
 	{
-		name:     "Exported and released API",
+		name:     "Exported API",
 		dir:      "test/apiparity",
 		packages: everything,
 	},

@@ -54,7 +54,7 @@ var (
 		all:  true,
 		vet:  "off",
 
-		announcement: "Running the race detector, the checks of released names, and chosen long tests.",
+		announcement: "Running the race detector, the check of the API, and chosen long tests.",
 	}
 
 	// beforeLongMode is the make test that .ci/full runs before make test-long. It leaves out the

@@ -114,7 +114,7 @@ var table = []group{
 	{name: "Both libraries side by side", dir: "test/bench", packages: everything, in: inLong, part: "tools"},
 
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything, in: inTest},
-	{name: "Exported and released API", dir: "test/apiparity", packages: everything, in: inLong, part: "tools"},
+	{name: "Exported API", dir: "test/apiparity", packages: everything, in: inLong, part: "tools"},
 	// These run the go command hundreds of times, or wait for servers.
 	{
 		name: "The wherry command", dir: "cmd/wherry",
@@ -133,7 +133,7 @@ var table = []group{
 const earlyRelease = "71265eb"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "434a71c"
+const lastRelease = "dbf2ef99"
 
 // slowest lists the packages to start first, so that none of them is left running alone at the end.
 // "." stands for the whole root module.
