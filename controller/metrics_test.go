@@ -19,9 +19,9 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/internal/recovery"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/metrics"

@@ -20,7 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/internal/testbuild"
 	"github.com/wherry-dev/wherry/manager/healthz"
-	"github.com/wherry-dev/wherry/webhook/review"
+	"github.com/wherry-dev/wherry/webhook/internal/review"
 )
 
 const (

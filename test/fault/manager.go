@@ -20,9 +20,9 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller"
-	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/controller/history"
 	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/debugpage"

@@ -30,8 +30,6 @@ var upstreamPackages = []string{
 	"webhook/conversion", "webhook/conversion/metrics",
 }
 
-const publicForCompatibility = "machinery that was released before it had an internal directory"
-
 // ownPackages are the other public packages, with the reason why users may import each.
 var ownPackages = map[string]string{
 	"client/servertest":                   "an API server in memory, for unit tests and examples",
@@ -48,17 +46,6 @@ var ownPackages = map[string]string{
 	"test/envtest/program":                "finds or builds the server's binary",
 	"test/fault":                          "fault injection",
 	"test/operatortest":                   "the tests of a project",
-
-	"cache/packed":            publicForCompatibility,
-	"client/fake/conformance": publicForCompatibility,
-	"controller/delivery":     publicForCompatibility,
-	"controller/history":      publicForCompatibility,
-	"controller/recovery":     publicForCompatibility,
-	"webhook/review":          publicForCompatibility,
-	"test/apiserver/facade":   publicForCompatibility,
-	"test/apiserver/identity": publicForCompatibility,
-	"test/apiserver/nodes":    publicForCompatibility,
-	"test/apiserver/private":  publicForCompatibility,
 }
 
 // nonLibraryDirs are the directories that no user imports from. compat is generated from

@@ -84,7 +84,7 @@ func TestWhichPackagesNeedTheServer(t *testing.T) {
 	for pkg, want := range map[string]bool{
 		"./cache":                 false,
 		"./test/repository":       false,
-		"./test/apiserver/nodes":  false,
+		"./test/apiserver/internal/nodes":  false,
 		"./test/integration/keep": true,
 		"./examples/greeter":      true,
 	} {

@@ -48,7 +48,7 @@ var gate = []group{
 	{
 		name:     "Files in the server's data directory",
 		dir:      "test/apiserver",
-		packages: []string{"./identity", "./private", "./internal/datadir"},
+		packages: []string{"./internal/identity", "./internal/private", "./internal/datadir"},
 	},
 	{
 		name:     "Damaged, shared and replaced data directories",

@@ -96,7 +96,7 @@ func TestWhichTestsLeaveTheirFolder(t *testing.T) {
 	for folder, want := range map[string]bool{
 		"test/integration/client":      false,
 		"test/integration/tracking":    false,
-		"test/apiserver/nodes":         false,
+		"test/apiserver/internal/nodes":         false,
 		"test/envtest":                 true, // runs programs other than the server
 		"test/integration/conformance": true, // reads a file of the root module
 		"test/integration/examples":    true, // builds the examples

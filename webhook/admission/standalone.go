@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-logr/logr"
 
-	"github.com/wherry-dev/wherry/webhook/review"
+	"github.com/wherry-dev/wherry/webhook/internal/review"
 )
 
 // StandaloneOptions are the options of StandaloneWebhook.

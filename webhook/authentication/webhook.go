@@ -18,7 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/webhook/internal/limits"
-	"github.com/wherry-dev/wherry/webhook/review"
+	"github.com/wherry-dev/wherry/webhook/internal/review"
 )
 
 // maxBody is the maximal size of a review. A token is sent in an HTTP header,

@@ -23,7 +23,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/webhook/conversion/metrics"
 	"github.com/wherry-dev/wherry/webhook/internal/limits"
-	"github.com/wherry-dev/wherry/webhook/review"
+	"github.com/wherry-dev/wherry/webhook/internal/review"
 )
 
 const (

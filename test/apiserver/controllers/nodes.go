@@ -9,7 +9,7 @@ import (
 	"k8s.io/kubernetes/pkg/controller/nodelifecycle"
 	"k8s.io/kubernetes/pkg/controller/tainteviction"
 
-	"github.com/wherry-dev/wherry/test/apiserver/nodes"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/nodes"
 )
 
 const (

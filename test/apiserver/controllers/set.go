@@ -21,7 +21,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/kubernetes/pkg/controller/garbagecollector"
 
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
 )
 
 // The controllers by name, which is the short one that kube-controller-manager knows them by.

@@ -9,9 +9,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/private"
 	"github.com/wherry-dev/wherry/test/apiserver/internal/shell"
-	"github.com/wherry-dev/wherry/test/apiserver/private"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 

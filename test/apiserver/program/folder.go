@@ -12,8 +12,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
-	"github.com/wherry-dev/wherry/test/apiserver/private"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/private"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 

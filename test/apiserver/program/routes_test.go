@@ -15,8 +15,8 @@ import (
 
 	core "k8s.io/api/core/v1"
 
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
 	"github.com/wherry-dev/wherry/test/apiserver/internal/egress"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
 	"github.com/wherry-dev/wherry/test/apiserver/server"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
 	"github.com/wherry-dev/wherry/test/apiserver/internal/egress"
-	"github.com/wherry-dev/wherry/test/apiserver/nodes"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/nodes"
 )
 
 // clusterSeeds returns what a cluster whose pods run has from the first moment: its nodes, a storage class and room for

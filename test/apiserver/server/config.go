@@ -34,7 +34,7 @@ import (
 	"k8s.io/kubernetes/pkg/kubeapiserver"
 
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
 )
 
 const (

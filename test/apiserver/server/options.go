@@ -11,7 +11,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
 	"github.com/wherry-dev/wherry/test/apiserver/internal/egress"
-	"github.com/wherry-dev/wherry/test/apiserver/nodes"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/nodes"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 

@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/fake/conformance"
+	"github.com/wherry-dev/wherry/internal/client/conformance"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -28,7 +28,7 @@ import (
 // record makes the test write the server's responses instead of comparing them.
 var record = flag.Bool("record", false, "write the server's answers to testdata")
 
-const answersFile = "../../../client/fake/conformance/testdata/answers.json"
+const answersFile = "../../../internal/client/conformance/testdata/answers.json"
 
 // together is the number of cases that run in parallel.
 const maxParallel = 4

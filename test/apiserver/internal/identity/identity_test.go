@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wherry-dev/wherry/test/apiserver/identity"
-	"github.com/wherry-dev/wherry/test/apiserver/private"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/private"
 )
 
 func TestCertificates(t *testing.T) {

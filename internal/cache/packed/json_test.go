@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
-	"github.com/wherry-dev/wherry/cache/internal/validjson"
+	"github.com/wherry-dev/wherry/internal/cache/validjson"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 

@@ -26,10 +26,10 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
-	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/controller/history"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 

@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/wherry-dev/wherry/test/apiserver/private"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/private"
 )
 
 // FileName is the name of the file in a data folder.

@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/wherry-dev/wherry/cache/packed"
+	"github.com/wherry-dev/wherry/internal/cache/packed"
 )
 
 // TestChangedFields checks the paths for each kind of value, for typed objects,

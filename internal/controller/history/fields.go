@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/wherry-dev/wherry/cache/packed"
+	"github.com/wherry-dev/wherry/internal/cache/packed"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/manager/metrics"
-	"github.com/wherry-dev/wherry/webhook/review"
+	"github.com/wherry-dev/wherry/webhook/internal/review"
 )
 
 // unsized is a body of unknown length.

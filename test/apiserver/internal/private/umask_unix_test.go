@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/wherry-dev/wherry/test/apiserver/private"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/private"
 )
 
 // Dir removes the group's write permission, which some umasks grant by default. It rejects, and

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
-	"github.com/wherry-dev/wherry/test/apiserver/facade"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/facade"
 )
 
 const key = "/registry/ranges/servicenodeports"

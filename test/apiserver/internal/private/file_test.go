@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wherry-dev/wherry/test/apiserver/private"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/private"
 )
 
 func TestFilesAreForTheirOwnerOnly(t *testing.T) {

@@ -21,14 +21,14 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/controller/delivery"
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
-	"github.com/wherry-dev/wherry/controller/history"
+	"github.com/wherry-dev/wherry/controller/internal/delivery"
+	"github.com/wherry-dev/wherry/controller/internal/recovery"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/controller/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/history"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
