@@ -27,6 +27,9 @@ func (r *Labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if err := r.Get(ctx, req.NamespacedName, &cm); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err) // a deleted object needs no label
 	}
+	if cm.Annotations["example.com/copy-team"] != "true" {
+		return ctrl.Result{}, nil // this ConfigMap has not opted in
+	}
 
 	var ns corev1.Namespace
 	if err := r.Get(ctx, client.ObjectKey{Name: cm.Namespace}, &ns); err != nil {

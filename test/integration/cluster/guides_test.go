@@ -203,19 +203,27 @@ func TestGuideRestrictedCache(t *testing.T) {
 	expect.Equal(t, "a read in another namespace is NotFound", apierrors.IsNotFound(err), false)
 }
 
-// The Labeller copies the label "team" from a namespace to its ConfigMaps whenever it changes.
+// The Labeller copies the label "team" from a namespace to its ConfigMaps whenever it changes, but
+// only to those that opt in.
 func TestGuideLabeller(t *testing.T) {
 	f := newSiteFixture(t)
 	mgr := f.startManager()
 	harness.Must(t, (&guides.Labeller{Client: mgr.GetClient()}).SetupWithManager(mgr))
 
+	bystander := &corev1.ConfigMap{ObjectMeta: f.objectMeta("bystander")}
+	bystander.Labels = map[string]string{"team": "green"}
+	create(t, bystander)
 	settings := &corev1.ConfigMap{ObjectMeta: f.objectMeta("settings")}
+	settings.Annotations = map[string]string{"example.com/copy-team": "true"}
 	create(t, settings)
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: f.site.Namespace}}
 	for _, team := range []string{"red", "blue"} {
 		patch(t, ns, func() { metav1.SetMetaDataLabel(&ns.ObjectMeta, "team", team) })
 		f.awaitObject(settings, "has the team "+team, func() bool { return settings.Labels["team"] == team })
 	}
+
+	harness.Must(t, mgr.GetAPIReader().Get(t.Context(), client.ObjectKeyFromObject(bystander), bystander))
+	expect.Equal(t, "the team of a ConfigMap that has not opted in", bystander.Labels["team"], "green")
 }
 
 // A Site is reconciled when something that it has read changes: a list of ConfigMaps, or its

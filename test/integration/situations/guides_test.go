@@ -178,7 +178,8 @@ var finalizersRow = row{
 	malformed: []string{`{kind: Site, metadata: {name: no-spec}}`},
 }
 
-// The labeller copies the label team=shop from the test's namespace to each ConfigMap.
+// The labeller copies the label team=shop from the test's namespace to each ConfigMap that
+// opts in.
 var labellerRow = row{
 	name:    "labeller",
 	sources: []string{"examples/guides/labeller.go"},
@@ -187,13 +188,13 @@ var labellerRow = row{
 		return r.SetupWithManager(mgr)
 	},
 
-	object:           `{kind: ConfigMap, data: {key: value}}`,
+	object:           `{kind: ConfigMap, metadata: {annotations: {example.com/copy-team: "true"}}, data: {key: value}}`,
 	noReadyCondition: true,
 	checkWorks: func(f *fixture, name string) error {
 		return f.checkField("ConfigMap", name, "metadata/labels/team", "shop")
 	},
 
-	malformed: []string{`{kind: ConfigMap, metadata: {name: empty}, immutable: true}`},
+	malformed: []string{`{kind: ConfigMap, metadata: {name: empty, annotations: {example.com/copy-team: "true"}}, immutable: true}`},
 	insteadOfUsual: testsBySituation{
 		edit: expectEditsUndone("ConfigMap", "one", `{"metadata":{"labels":{"team":"edited"}}}`,
 			`{"metadata":{"labels":null}}`),
