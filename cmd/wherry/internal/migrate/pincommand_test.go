@@ -9,7 +9,7 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// MAINTAINING.md recommends "wherry upgrade latest" to move a project from a clone to the release.
+// PUBLISHING.md recommends "wherry upgrade latest" to move a project from a clone to the release.
 // That must work even if the clone is newer than the release, as most are.
 func TestPinCommandMovesFromAnyCloneToTheRelease(t *testing.T) {
 	setUpProxyWithWherry(t)
