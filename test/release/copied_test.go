@@ -41,11 +41,7 @@ func TestCopiedFile(t *testing.T) {
 		t.Skip("building a project and starting its clusters takes a minute")
 	}
 	t.Parallel()
-	const withTag = "-tags=operatortest"
 	project := newMigratedProject(t)
-	must(t, os.RemoveAll(project.path("test/operator"))) // it has the file of an earlier release
-	shell(t, project.dir, copyCommandsOfTheGuide(t, "docs/test-migrated.md"))
-	shell(t, project.dir, "go mod tidy")
 
 	t.Run("kubebuilder's targets leave it out", func(t *testing.T) {
 		shell(t, project.dir, `packages=$(go list ./... && go list -tags=e2e ./...) && ! echo "$packages" | grep test/operator`)
@@ -55,7 +51,7 @@ func TestCopiedFile(t *testing.T) {
 		write(t, project.path("config/samples/memo.yaml"), sampleWithSeveralObjects)
 		insertAfter(t, project.path(copiedTest), "operator.CheckSpecs(t, sample)", logStoredObjects)
 
-		output := project.mustPass(t, withTag)
+		output := project.mustPass(t)
 
 		contains(t, output, "CheckSpecs tried ", "checked: first")
 		contains(t, output, "/default blue", "stored: default/before", "stored: kitchen/second", "stored: /after")
@@ -67,14 +63,14 @@ func TestCopiedFile(t *testing.T) {
 		replaceIn(t, crds[0], "conditions:", "history:")
 		replaceIn(t, project.path("api/v1/memo_types.go"), `json:"conditions,`, `json:"history,`)
 
-		output, err := project.goTest(t, []string{withTag})
+		output, err := project.goTest(t, nil)
 
 		equal(t, "has the test failed", err != nil, true)
 		contains(t, output, "the CRD of Memo has no status.conditions", `set readyCondition to ""`)
 
 		replaceIn(t, project.path(copiedTest), `readyCondition = "Ready"`, `readyCondition = ""`)
 
-		contains(t, project.mustPass(t, withTag), "Nothing shows that the sample works", "CheckSpecs tried ")
+		contains(t, project.mustPass(t), "Nothing shows that the sample works", "CheckSpecs tried ")
 	})
 }
 

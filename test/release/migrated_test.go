@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// copiedTest is the file that compat/README.md of 0.18.0 told users to copy. It must keep working.
+// copiedTest is the file that docs/test-migrated.md tells users to copy.
 const copiedTest = "test/operator/operator_test.go"
 
 // One test file runs an operator that was written for controller-runtime, in the shapes that such
@@ -139,7 +139,7 @@ func testAdviceForMigratedProject(t *testing.T, project migratedProject) {
 // The copied test fails for a sample that does not get ready, until its author gives a reason.
 func testUnreadySample(t *testing.T, project migratedProject) {
 	replaceIn(t, project.path("internal/controller/memo_controller.go"), "metav1.ConditionTrue", "metav1.ConditionFalse")
-	replaceIn(t, project.path(copiedTest), `Scheme: scheme}`, `Scheme: scheme, WaitTimeout: 20 * time.Second}`)
+	replaceIn(t, project.path(copiedTest), `Scheme: scheme,`, `Scheme: scheme, WaitTimeout: 20 * time.Second,`)
 	insertAfter(t, project.path(copiedTest), `"testing"`, `; "time"`)
 
 	contains(t, project.mustFail(t), "shopping is not Ready")
@@ -167,10 +167,8 @@ func newMigratedProject(t *testing.T) migratedProject {
 	shell(t, project.dir, "rm internal/controller/*_test.go internal/webhook/v1/*_test.go")
 
 	// As a user does, add the test only after the migration. Before, Go could not find operatortest.
-	test := read(t, project.path(copiedTest))
-	must(t, os.Remove(project.path(copiedTest)))
 	shell(t, project.dir, fmt.Sprintf(`go -C '%s/cmd/wherry' run . migrate "$PWD"`, repoRoot(t)))
-	write(t, project.path(copiedTest), test)
+	shell(t, project.dir, copyCommandsOfTheGuide(t, "docs/test-migrated.md"))
 	shell(t, project.dir, "go mod tidy")
 	return project
 }
@@ -214,12 +212,13 @@ func (p migratedProject) checksums(t *testing.T) string {
 	return lines.String()
 }
 
-// goTest runs the command of the guide of 0.18.0 with further flags, and returns its output.
+// goTest runs the command of the guide with further flags, and returns its output.
 func (p migratedProject) goTest(t *testing.T, flags []string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()
 
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-short", "-v", "-timeout=30m", "./test/operator"}, flags...)...)
+	args := []string{"test", "-tags=operatortest", "-short", "-v", "-timeout=30m", "./test/operator"}
+	cmd := exec.CommandContext(ctx, "go", append(args, flags...)...)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = p.dir, p.env, 10*time.Second
 	output, err := cmd.CombinedOutput()
 	return string(output), err
