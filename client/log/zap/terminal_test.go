@@ -75,6 +75,21 @@ func TestTerminalColorsAndStack(t *testing.T) {
 	}
 }
 
+// openTerminal returns the controlling side of a new pseudo-terminal.
+func openTerminal(t *testing.T) *os.File {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("only on Linux is /dev/ptmx a terminal by itself")
+	}
+
+	device, err := os.OpenFile("/dev/ptmx", os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = device.Close() })
+	return device
+}
+
 func TestOnlyTerminalsAreTerminals(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
@@ -84,13 +99,9 @@ func TestOnlyTerminalsAreTerminals(t *testing.T) {
 	if isTerminal(file) || isTerminal(&bytes.Buffer{}) {
 		t.Error("a file or a buffer counts as a terminal")
 	}
-	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // like a terminal it is a character device
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer device.Close()
+	device := openTerminal(t)
 	if !isTerminal(device) {
-		t.Error("a character device does not count as a terminal")
+		t.Error("a pseudo-terminal does not count as a terminal")
 	}
 	for name, c := range map[string]struct {
 		o    Options
@@ -134,11 +145,7 @@ func TestTextsCannotStartALine(t *testing.T) {
 }
 
 func TestDefaultsInATerminal(t *testing.T) {
-	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = device.Close() })
+	device := openTerminal(t)
 	for o, want := range map[*Options]zapcore.Level{
 		{}: zapcore.DPanicLevel, {Development: true}: zapcore.WarnLevel,
 		{NewEncoder: newJSONEncoder}: zapcore.ErrorLevel, {Encoder: newJSONEncoder()}: zapcore.ErrorLevel,

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"golang.org/x/term"
 )
 
 // Prefix marks a line as a progress line.
@@ -39,9 +41,8 @@ type Writer struct {
 
 // New returns a Writer for a file such as os.Stdout.
 func New(f *os.File) *Writer {
-	info, err := f.Stat()
-	term := os.Getenv("TERM")
-	return &Writer{out: f, terminal: err == nil && info.Mode()&os.ModeCharDevice != 0 && term != "" && term != "dumb"}
+	kind := os.Getenv("TERM")
+	return &Writer{out: f, terminal: term.IsTerminal(int(f.Fd())) && kind != "" && kind != "dumb"}
 }
 
 // Terminal reports whether the output is a terminal, where frequent progress lines do no harm

@@ -6,9 +6,6 @@ package change
 import (
 	"fmt"
 	"slices"
-	"strings"
-
-	"go.yaml.in/yaml/v3"
 )
 
 // scaffoldAccount is the name that the templates give to the operator's service account.
@@ -41,14 +38,9 @@ type manifest struct {
 // References to other accounts, such as Prometheus's, are not checked, because those accounts may
 // already exist in the cluster.
 func BrokenBindings(rendered, projectName string) (broken []string) {
-	var objects []manifest
+	objects := decodeAll[manifest](rendered)
 	var knownAccounts []string
-	for document := range strings.SplitSeq(rendered, "\n---\n") {
-		var o manifest
-		// Ignore the error: an object that cannot be decoded as a manifest names no account.
-		_ = yaml.Unmarshal([]byte(document), &o)
-		objects = append(objects, o)
-
+	for _, o := range objects {
 		// Assume that an account used by pods exists, because an administrator may create it.
 		knownAccounts = append(knownAccounts, o.Spec.Template.Spec.Account)
 		if o.Kind == "ServiceAccount" {

@@ -7,9 +7,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
@@ -49,11 +46,7 @@ func (w webhook) exempts(namespace string) bool {
 // is down. If an overlay moves the operator out of originalNamespace, the exemption has to move
 // with it. rendered is the output of the kustomization in folder.
 func staleExemptions(folder, rendered, originalNamespace string) (stale []string) {
-	for document := range strings.SplitSeq(rendered, "\n---\n") {
-		var configuration struct{ Webhooks []webhook }
-		// Ignore the error: an object that cannot be decoded into this type has no webhooks.
-		_ = yaml.Unmarshal([]byte(document), &configuration)
-
+	for _, configuration := range decodeAll[struct{ Webhooks []webhook }](rendered) {
 		for _, w := range configuration.Webhooks {
 			if namespace := w.Client.Service.Namespace; namespace != "" && w.exempts(originalNamespace) && !w.exempts(namespace) {
 				stale = append(stale, fmt.Sprintf("%s: %s exempts %s, but the operator runs in %s",

@@ -36,15 +36,15 @@ func wantFile(t *testing.T, name, want string) {
 	}
 }
 
-// An edit sees plain line feeds. On disk, each line keeps its ending, and a new line gets the more
-// common one.
+// An edit sees plain line feeds. On disk, the file keeps its line ending, or gets the more common
+// one if it mixes them.
 func TestLineEndingsStay(t *testing.T) {
 	tests := map[string]struct{ before, want string }{
 		"LF":              {before: "a\nb\nc\n", want: "a\nnew\nb\nc\n"},
 		"CRLF":            {before: "a\r\nb\r\nc", want: "a\r\nnew\r\nb\r\nc"},
 		"byte order mark": {before: "\uFEFFa\r\nb\r\nc\r\n", want: "\uFEFFa\r\nnew\r\nb\r\nc\r\n"},
-		"mostly CRLF":     {before: "a\r\nb\nc\r\n", want: "a\r\nnew\r\nb\nc\r\n"},
-		"mostly LF":       {before: "a\r\nb\nc\n", want: "a\r\nnew\nb\nc\n"},
+		"mostly CRLF":     {before: "a\r\nb\nc\r\n", want: "a\r\nnew\r\nb\r\nc\r\n"},
+		"mostly LF":       {before: "a\r\nb\nc\n", want: "a\nnew\nb\nc\n"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

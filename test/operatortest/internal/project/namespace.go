@@ -4,14 +4,16 @@
 package project
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"regexp"
 	"slices"
-	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
 // NamespaceOf returns the namespace in which object is installed, if its kind is namespaced.
@@ -72,9 +74,6 @@ func guessNamespace(objects []*unstructured.Unstructured, container string, mani
 	return bound[0], true
 }
 
-// documentSeparator matches the start of the line between two YAML documents.
-var documentSeparator = regexp.MustCompile(`(?m)^---`)
-
 // isOutsideChart reports whether text contains Helm output, but the workload with the operator's
 // container comes from elsewhere. The chart is then just a dependency, with its own namespace.
 func isOutsideChart(text []byte, container string) bool {
@@ -82,15 +81,18 @@ func isOutsideChart(text []byte, container string) bool {
 		return false
 	}
 
-	documents := documentSeparator.Split(string(text), -1)
-	plainDocuments := slices.DeleteFunc(documents, helmOutput.MatchString)
-	objects, err := decode([]byte(strings.Join(plainDocuments, "---")))
-	if err != nil {
-		return false // migratedObjects reports invalid manifests
-	}
+	documents := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text)))
+	for {
+		document, err := documents.Read()
+		if err != nil {
+			return false
+		}
 
-	_, found := findOperatorPod(objects, container)
-	return found
+		objects, _ := decode(document) // migratedObjects reports invalid manifests
+		if _, found := findOperatorPod(objects, container); found && !helmOutput.Match(document) {
+			return true
+		}
+	}
 }
 
 // boundNamespaces returns the namespaces in which the role bindings expect the named ServiceAccount.
