@@ -24,7 +24,7 @@
 //	               RecoverPanic)
 //	terminal       the error is a reconcile.TerminalError   error          none
 //	conflict       all errors are conflicts, fewer than     conflict       rate limited
-//	               ConflictPatience retries in a row
+//	               ten retries in a row
 //	throttled      the server sent a Retry-After            error          after that time
 //	error          any other error                          error          rate limited
 //	requeue after  RequeueAfter is positive                 requeue_after  after that time

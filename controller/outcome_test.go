@@ -271,8 +271,8 @@ func TestRateLimiterPanics(t *testing.T) {
 
 var errTeapot = errors.New("teapot")
 
-// TestConflictPatience checks that repeated conflicts become an error.
-func TestConflictPatience(t *testing.T) {
+// TestconflictPatience checks that repeated conflicts become an error.
+func TestconflictPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startController(t, uniqueName("patience"), func(context.Context, reconcile.Request) (reconcile.Result, error) {
 			return reconcile.Result{}, conflict()
@@ -282,8 +282,8 @@ func TestConflictPatience(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		b.stop()
-		if n := testutil.ToFloat64(b.metrics.result(resultConflict)); n != ConflictPatience {
-			t.Errorf("%v conflicts were quiet, want %d", n, ConflictPatience)
+		if n := testutil.ToFloat64(b.metrics.result(resultConflict)); n != conflictPatience {
+			t.Errorf("%v conflicts were quiet, want %d", n, conflictPatience)
 		}
 	})
 }

@@ -41,9 +41,9 @@ func ReadsMetadataOnly(h any) bool {
 	return ok && m.readsMetadataOnly()
 }
 
-// Prepare does the work of a handler that can block, which the first event
+// prepare does the work of a handler that can block, which the first event
 // would do otherwise. It does nothing for handlers of other packages.
-func Prepare(h any) error {
+func prepare(h any) error {
 	if p, ok := builtin(h).(interface{ prepare() error }); ok {
 		return p.prepare()
 	}

@@ -96,7 +96,7 @@ func (h lowPriorityWhenUnchanged[object, request]) Update(ctx context.Context, e
 }
 
 func (h lowPriorityWhenUnchanged[object, request]) prepare() error {
-	return Prepare(h.TypedEventHandler)
+	return prepare(h.TypedEventHandler)
 }
 func (h lowPriorityWhenUnchanged[object, request]) readsMetadataOnly() bool {
 	return ReadsMetadataOnly(h.TypedEventHandler)

@@ -283,13 +283,13 @@ func TestOwnerScope(t *testing.T) {
 	m := mapper(errors.New("not yet"))
 	h := EnqueueRequestForOwner(scheme(t), m, &appsv1.ReplicaSet{})
 	p := pod("p", ref("apps/v1", "ReplicaSet", "r", true))
-	if err := Prepare(h); !errors.Is(err, m.err) {
+	if err := prepare(h); !errors.Is(err, m.err) {
 		t.Errorf("Prepare: %v, want the mapper's error", err)
 	}
 	wantQueued(t, "unresolved", runHandler(t, func(ctx context.Context, q queue) { h.Create(ctx, event.CreateEvent{Object: p}, q) }), "a/r@0")
 	m.err, m.asked = nil, 0
 	for range 3 {
-		if err := Prepare(h); err != nil {
+		if err := prepare(h); err != nil {
 			t.Error(err)
 		}
 		wantQueued(t, "resolved", runHandler(t, func(ctx context.Context, q queue) { h.Create(ctx, event.CreateEvent{Object: p}, q) }), "a/r@0")
@@ -307,7 +307,7 @@ func TestOwnerOfUnknownKind(t *testing.T) {
 		"nil":               EnqueueRequestForOwner(scheme(t), mapper(nil), nil),
 		"wrapped":           WithLowPriorityWhenUnchanged(EnqueueRequestForOwner(runtime.NewScheme(), mapper(nil), unknown)),
 	} {
-		if Validate(h) == nil || Prepare(h) == nil {
+		if Validate(h) == nil || prepare(h) == nil {
 			t.Errorf("%s: it is accepted", name)
 		}
 	}

@@ -128,6 +128,6 @@ func TestInvalidOwnerIsNamed(t *testing.T) {
 		h := EnqueueRequestForOwner(emptyScheme, workingMapper, tc.owner)
 
 		expect.Contains(t, name+": Validate", fmt.Sprint(Validate(h)), tc.wantErr)
-		expect.Contains(t, name+": Prepare", fmt.Sprint(Prepare(h)), tc.wantErr)
+		expect.Contains(t, name+": Prepare", fmt.Sprint(prepare(h)), tc.wantErr)
 	}
 }
