@@ -19,6 +19,10 @@ Use its Makefile to build, test and deploy it; 'make help' lists the targets.
 Without --group and --kind, the operator defines no kind of its own. A cluster-scoped
 kind (--namespaced=false) gets an empty controller instead of the example.
 
+The project has no webhooks unless you pass --webhooks or run 'wherry add webhook' later.
+An operator with webhooks needs more permissions, and must be running for its objects to
+be written, so prefer schema markers for defaults and validation.
+
 ` + templatesHelp + `
 
 The command creates a git repository for the project and makes the first commit. If DIR

@@ -95,7 +95,7 @@ func newCommand() *cobra.Command {
 	cmd.Flags().StringVar(&options.Plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&options.Version, "version", scaffold.FirstVersion, "API version")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
-	cmd.Flags().BoolVar(&options.Webhooks, "webhooks", true, "add a defaulting and a validating webhook for the kind")
+	cmd.Flags().BoolVar(&options.Webhooks, "webhooks", false, "add a defaulting and a validating webhook for the kind")
 	addTemplateFlag(cmd, &options.Template, "an example that runs a web server")
 	return cmd
 }

@@ -81,7 +81,7 @@ func TestCopiedReconciler(t *testing.T) {
 		t.Skip("building a project and starting its cluster takes a minute")
 	}
 	t.Parallel()
-	dir := newProject(t, "shop", "--module example.com/shop --group shop.example.com --kind Site --webhooks=false")
+	dir := newProject(t, "shop", "--module example.com/shop --group shop.example.com --kind Site")
 
 	shell(t, dir, copyCommandsOfTheGuide(t, "docs/controllers.md"))
 	must(t, os.Remove(filepath.Join(dir, "internal/controller/site_children.go")))

@@ -22,7 +22,7 @@ func TestAProjectsTests(t *testing.T) {
 	t.Parallel()
 
 	dir := newProject(t, "my vault",
-		"--module example.com/vault --group storage.example.com --kind Vault --webhooks=false")
+		"--module example.com/vault --group storage.example.com --kind Vault")
 	shell(t, dir, "../wherry add kind Lock")
 	vaultController := filepath.Join(dir, "internal/controller/vault_controller.go")
 	lockController := filepath.Join(dir, "internal/controller/lock_controller.go")

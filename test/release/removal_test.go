@@ -33,7 +33,7 @@ func TestRemoval(t *testing.T) {
 	defer term.stopBackground(t)
 	term.runAndKeepState(t, `go -C wherry/cmd/wherry install
 export PATH="$GOBIN:$PATH" KUBECONFIG="$PWD/backup/.wherry-b/kubeconfig" GOFLAGS="$GOFLAGS -skip=TestFaults"
-wherry new backup --module example.com/backup --group storage.acme.io --kind Backup --webhooks=false
+wherry new backup --module example.com/backup --group storage.acme.io --kind Backup
 cd backup
 `+addEverything)
 	populateClusterAndCommit(t, term, guide)

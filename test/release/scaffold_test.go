@@ -86,7 +86,7 @@ func TestMakeTestShowsWarningsAndPanics(t *testing.T) {
 	must(t, err)
 	home := t.TempDir()
 	shell(t, home, "go -C '"+repo+`/cmd/wherry' build -o "$PWD/wherry" .
-		./wherry new 'my vault' --module example.com/vault --group storage.example.com --kind Vault --namespaced=false --webhooks=false`)
+		./wherry new 'my vault' --module example.com/vault --group storage.example.com --kind Vault --namespaced=false`)
 	dir := filepath.Join(home, "my vault")
 	reconciler := filepath.Join(dir, "internal/controller/vault_controller.go")
 	const marker = "// +kubebuilder:rbac:groups=storage.example.com,resources=vaults/finalizers,verbs=update\n"

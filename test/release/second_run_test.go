@@ -103,7 +103,7 @@ func controllerFile(dir, kind string) string {
 // newProjectWithoutMarkers returns the directory of a project whose three controllers have no RBAC
 // markers, and which uses kinds that are not in its scheme.
 func newProjectWithoutMarkers(t *testing.T) string {
-	dir := newProject(t, "backup", "--module example.com/backup --group storage.example.com --kind Backup")
+	dir := newProject(t, "backup", "--module example.com/backup --group storage.example.com --kind Backup --webhooks")
 	shell(t, dir, "../wherry add kind Restore; ../wherry add kind Route")
 
 	// The Restore controller watches Jobs, so it needs that kind at startup. It also records events.

@@ -19,8 +19,8 @@ func TestTemplateAsFirstKind(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ flags, resource string }{
-		"stateful with webhooks":    {flags: "--template stateful --kind DNS", resource: "dnses"},
-		"external without webhooks": {flags: "--template external --kind Type --webhooks=false", resource: "types"},
+		"stateful with webhooks":    {flags: "--template stateful --kind DNS --webhooks", resource: "dnses"},
+		"external without webhooks": {flags: "--template external --kind Type", resource: "types"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			term := newTerminalInProject(t, "--group net.acme.io "+tc.flags)
@@ -47,7 +47,7 @@ func TestTemplatesTogether(t *testing.T) {
 	}
 	t.Parallel()
 
-	term := newTerminalInProject(t, "--group net.acme.io --kind Backup --webhooks=false")
+	term := newTerminalInProject(t, "--group net.acme.io --kind Backup")
 	defer term.stopBackground(t)
 	term.mustRun(t, `wherry add kind Type --template stateful
 wherry add kind DNS --template external
