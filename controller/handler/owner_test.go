@@ -114,7 +114,7 @@ func TestOwnerWhoseVersionIsNotServed(t *testing.T) {
 	}
 }
 
-// EnqueueRequestForOwner cannot return an error, so Validate and Prepare report a bad owner type.
+// EnqueueRequestForOwner cannot return an error, so Validate and prepare report a bad owner type.
 func TestInvalidOwnerIsNamed(t *testing.T) {
 	cases := map[string]struct {
 		owner   client.Object

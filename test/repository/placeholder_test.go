@@ -68,20 +68,14 @@ func TestPlaceholderLinks(t *testing.T) {
 	}
 }
 
-var (
-	// placeholderFetch matches a command that downloads from the placeholder address.
-	placeholderFetch = regexp.MustCompile(strings.Join([]string{
-		`(go get|git clone|git submodule add|gonew) .*github\.com[/:]wherry-dev\b`,
-		`github\.com/wherry-dev/\S*@`, // go run, go install and go mod download
-		`=> github\.com/wherry-dev/`,  // a replace directive
-		`/cmd/wherry@`,                // a message that gets the module path from a constant
-		`wherry upgrade( --scaffold)? \[?(VERSION|latest|main|v\d)`, // without a version, it keeps a clone
-	}, "|"))
-
-	// firstPublication matches the section of MAINTAINING.md with the texts to use once the address is
-	// real.
-	firstPublication = regexp.MustCompile(`(?s)\n## The first publication\n.*?(\n## |$)`)
-)
+// placeholderFetch matches a command that downloads from the placeholder address.
+var placeholderFetch = regexp.MustCompile(strings.Join([]string{
+	`(go get|git clone|git submodule add|gonew) .*github\.com[/:]wherry-dev\b`,
+	`github\.com/wherry-dev/\S*@`, // go run, go install and go mod download
+	`=> github\.com/wherry-dev/`,  // a replace directive
+	`/cmd/wherry@`,                // a message that gets the module path from a constant
+	`wherry upgrade( --scaffold)? \[?(VERSION|latest|main|v\d)`, // without a version, it keeps a clone
+}, "|"))
 
 // placeholderLines returns the lines that link to the placeholder address, and those that fetch
 // from it without GOPRIVATE in the same line or the five before it.
@@ -109,11 +103,9 @@ func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 		}
 
 		for path, text := range files {
-			if strings.HasSuffix(path, "_test.go") {
+			// PUBLISHING.md has the texts to use once the address is real.
+			if strings.HasSuffix(path, "_test.go") || path == "PUBLISHING.md" {
 				continue
-			}
-			if path == "MAINTAINING.md" {
-				text = firstPublication.ReplaceAllString(text, "$1")
 			}
 
 			for _, line := range placeholderLines(text) {
