@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 

@@ -19,10 +19,10 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/controller/handler"
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )

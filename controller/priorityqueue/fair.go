@@ -8,7 +8,7 @@ import (
 	linked "container/list"
 	"fmt"
 
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 )
 
 // FairBy makes tenants take turns in the queue, so that a tenant with many keys does not starve the

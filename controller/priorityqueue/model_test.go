@@ -13,7 +13,7 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 )
 
 // model is a simple and slow implementation of the queue: a slice that is

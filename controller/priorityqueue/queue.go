@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 )
 
 // The limits of a queue.

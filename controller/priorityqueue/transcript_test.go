@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/diff"
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 )
 
 var update = flag.Bool("update", false, "update the transcripts in testdata; review the difference before you commit it")

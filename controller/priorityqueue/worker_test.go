@@ -13,7 +13,7 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 )
 
 // blockedWorkers is a group of workers that keep each key until the test lets

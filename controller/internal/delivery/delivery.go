@@ -19,10 +19,10 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/controller/history"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 

@@ -24,11 +24,11 @@ import (
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/internal/delivery"
-	"github.com/wherry-dev/wherry/controller/internal/recovery"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/controller/history"
+	"github.com/wherry-dev/wherry/internal/controller/recovery"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
