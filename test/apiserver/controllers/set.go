@@ -34,7 +34,7 @@ const (
 	Jobs             = "job"
 	RoleAggregation  = "clusterrole-aggregation"
 
-	// ServiceAccountTokens needs the server's signing key, so only StartWithIdentity accepts it.
+	// ServiceAccountTokens needs the server's signing key, so Start refuses it.
 	ServiceAccountTokens = "serviceaccount-token"
 )
 
@@ -70,7 +70,7 @@ var table = map[string]func(*Set) error{
 	"service":                   startLoadBalancers,
 	"svm":                       startMigrator, // the storage version migrator
 	"scheduler":                 startScheduler,
-	"kubelet":                   startKubelets, // simulated: see package nodes
+	"kubelet":                   startKubelets, // simulated: see internal/nodes
 }
 
 // Names returns the names of all controllers that Start accepts, sorted.
@@ -104,7 +104,8 @@ func Start(ctx context.Context, config *rest.Config, names ...string) (*Set, err
 	return StartWithIdentity(ctx, config, nil, names...)
 }
 
-// StartWithIdentity is like Start. With the server's identity, it can also run ServiceAccountTokens.
+// StartWithIdentity is how package server starts its own controllers. Other programs call Start,
+// because only the server has the signing key that ServiceAccountTokens needs.
 func StartWithIdentity(ctx context.Context, config *rest.Config, id *identity.Identity, names ...string) (*Set, error) {
 	for _, name := range names {
 		if name == ServiceAccountTokens && id == nil {

@@ -37,7 +37,8 @@ type Options struct {
 
 	// Cluster also runs the scheduler, all other controllers of package controllers, and simulated nodes.
 	Cluster bool
-	// Nodes are nodes to create if they do not exist, in the format of nodes.Parse. The default is one node for 10,000 pods.
+	// Nodes are nodes to create if they do not exist, each as a name with optional sizes and labels:
+	// "big,cpu=64,memory=256Gi,pods=500,zone=a". The default is one node for 10,000 pods.
 	Nodes []string
 
 	// Services maps Services to ports on 127.0.0.1, as "namespace/name=9443", or "namespace/name:443=9443" for one port of a

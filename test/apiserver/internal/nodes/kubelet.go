@@ -281,11 +281,12 @@ func remove(ctx context.Context, c kubernetes.Interface, pod *core.Pod) error {
 	})
 }
 
-// address returns an address that no pod or node has.
+// address returns an address that no pod or node has. It is in 240.0.0.0/4, which is reserved, so
+// that an operator that connects to its pods does not reach a host of an ordinary private network.
 func (k *Kubelets) address() string {
 	for {
 		n := k.last.Add(1)
-		ip := netip.AddrFrom4([4]byte{10, 64 | byte(n>>16)&63, byte(n >> 8), byte(n)}).String()
+		ip := netip.AddrFrom4([4]byte{240, 64 | byte(n>>16)&63, byte(n >> 8), byte(n)}).String()
 		pods, _ := k.pods.GetIndexer().IndexKeys(byAddress, ip) // the index is there since New
 		nodes, _ := k.nodes.GetIndexer().IndexKeys(byAddress, ip)
 		if len(pods)+len(nodes) == 0 {

@@ -15,21 +15,21 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// ErrReadOnly is wrapped by the error from any write to a store opened with Options.ReadOnly.
-var ErrReadOnly = errors.New("the store is read-only")
+// errReadOnly is wrapped by the error from any write to a store opened with Options.readOnly.
+var errReadOnly = errors.New("the store is read-only")
 
 func (s *Store) verifyIfAsked() error {
-	if !s.opts.Check {
+	if !s.opts.selfCheck {
 		return nil
 	}
 	return s.verify()
 }
 
-// readFolder is the Options.ReadOnly counterpart of openFolder: it loads the store without writing
+// readFolder is the Options.readOnly counterpart of openFolder: it loads the store without writing
 // anything. Corruption is not an error here. Instead, the store holds the state from before the
 // damage, and Failure describes the damage.
 func (s *Store) readFolder() (err error) {
-	r := recovery{store: s, fs: s.opts.FS, dir: s.opts.Dir}
+	r := recovery{store: s, fs: s.opts.fs, dir: s.opts.Dir}
 	if s.lock, err = lockUnchanged(r.fs, r.dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
@@ -49,8 +49,8 @@ func (s *Store) readFolder() (err error) {
 
 // lockUnchanged locks dir without writing to it. It returns a nil Closer if dir has no lock file,
 // which means that no store is using it.
-func lockUnchanged(fs FS, dir string) (io.Closer, error) {
-	if fs != OS() {
+func lockUnchanged(fs fileSystem, dir string) (io.Closer, error) {
+	if fs != (osFS{}) {
 		return fs.Lock(dir)
 	}
 
@@ -123,7 +123,7 @@ func Check(dir string) (Report, error) {
 	addResult(s.rev, s.Failure())
 	addResult(s.rev, s.verify())
 	for _, rev := range files.snapshots {
-		_, err := readSnapshot(OS(), filepath.Join(dir, snapshotName(rev)), func(*version) error { return nil })
+		_, err := readSnapshot(osFS{}, filepath.Join(dir, snapshotName(rev)), func(*version) error { return nil })
 		addResult(int64(rev), err)
 	}
 
@@ -139,12 +139,12 @@ func Check(dir string) (Report, error) {
 
 // inspect opens a store for reading, and lists its files.
 func inspect(dir string) (*Store, files, error) {
-	s, err := Open(Options{Dir: dir, ReadOnly: true})
+	s, err := Open(Options{Dir: dir, readOnly: true})
 	if err != nil {
 		return nil, files{}, err
 	}
 
-	found, err := listFiles(OS(), dir)
+	found, err := listFiles(osFS{}, dir)
 	if err != nil {
 		return nil, files{}, errors.Join(err, s.Close())
 	}
@@ -154,7 +154,7 @@ func inspect(dir string) (*Store, files, error) {
 // checkSegment reads all frames of a log segment, which must not be the last one. It returns the
 // revision at which the segment begins.
 func checkSegment(name string) (int64, error) {
-	f, err := OS().Open(name, false)
+	f, err := osFS{}.Open(name, false)
 	if err != nil {
 		return 0, err
 	}
@@ -221,7 +221,7 @@ func (s *Store) lostWrites(files files) (lastRev int64, count int, err error) {
 	}
 
 	for _, seq := range files.segments {
-		f, err := OS().Open(filepath.Join(s.opts.Dir, segmentName(seq)), false)
+		f, err := osFS{}.Open(filepath.Join(s.opts.Dir, segmentName(seq)), false)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -296,7 +296,7 @@ func within(path, dir string) bool {
 // createCopy writes a copy of s to dir, which must not contain a store, and verifies the copy. On
 // error, it removes the files that it wrote.
 func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
-	fs := OS()
+	fs := osFS{}
 	if err := fs.MkdirAll(dir); err != nil {
 		return r, err
 	}
@@ -330,7 +330,7 @@ func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 // the new log l. The history of s is not copied.
 func (s *Store) writeCopy(l *log, rev int64) error {
 	job := snapshotJob{
-		store: &Store{opts: Options{FS: l.fs, Dir: l.dir}, log: l, ctx: s.ctx},
+		store: &Store{opts: Options{fs: l.fs, Dir: l.dir}, log: l, ctx: s.ctx},
 		view:  view{index: s.index, rev: rev},
 	}
 	if err := job.save(); err != nil {
@@ -347,7 +347,7 @@ func (s *Store) writeCopy(l *log, rev int64) error {
 // is needed because a repair doesn't lock its target directory, so another process may have written
 // a file of the same name.
 func removeIfOf(id storeID, name, magic string) {
-	f, err := OS().Open(name, false)
+	f, err := osFS{}.Open(name, false)
 	if err != nil {
 		return
 	}

@@ -26,16 +26,16 @@ func TestReadOnly(t *testing.T) {
 	}
 	wantUnchangedAtCleanup(t, dir)
 
-	store := openTest(t, Options{Dir: dir, Mode: Relaxed, ReadOnly: true})
+	store := openTest(t, Options{Dir: dir, Mode: Relaxed, readOnly: true})
 
 	wantEqual(t, "keys", store.index.tree.Len(), 6)
 
 	_, err := store.Put(t.Context(), "/new", nil, 0)
-	wantErrorIs(t, "Put", err, ErrReadOnly)
+	wantErrorIs(t, "Put", err, errReadOnly)
 	_, err = store.Restore(t.Context(), store.Snapshot(), nil)
-	wantErrorIs(t, "Restore", err, ErrReadOnly)
-	wantErrorIs(t, "Compact", store.Compact(9), ErrReadOnly)
-	wantErrorIs(t, "Persist", store.Persist(), ErrReadOnly)
+	wantErrorIs(t, "Restore", err, errReadOnly)
+	wantErrorIs(t, "Compact", store.Compact(9), errReadOnly)
+	wantErrorIs(t, "Persist", store.Persist(), errReadOnly)
 
 	// It still locks the directory.
 	var inUseErr *InUseError
@@ -44,9 +44,9 @@ func TestReadOnly(t *testing.T) {
 	}
 
 	for _, invalid := range []Options{
-		{ReadOnly: true, Mode: Memory},
-		{ReadOnly: true, Dir: t.TempDir(), Repair: true},
-		{ReadOnly: true, Dir: filepath.Join(dir, "missing")},
+		{readOnly: true, Mode: Memory},
+		{readOnly: true, Dir: t.TempDir(), Repair: true},
+		{readOnly: true, Dir: filepath.Join(dir, "missing")},
 	} {
 		if _, err := Open(invalid); err == nil {
 			t.Errorf("Open(%+v) succeeded, want an error", invalid)
@@ -127,40 +127,20 @@ func TestRepairToAnotherFolder(t *testing.T) {
 	put(t, store, "/new", "value", 0)
 }
 
-// Readers share listed objects, so Verify and Close report a reader that modifies one. Without
-// sharing, the modification affects nobody else.
+// Readers share listed objects, so verify and Close report a reader that modifies one.
 func TestReaderChangesAListedObject(t *testing.T) {
 	const key = "/pods/a/p"
-	tests := map[string]struct{ noNewFunc, wantReported bool }{
-		"shared by default":          {wantReported: true},
-		"not shared without NewFunc": {noNewFunc: true},
-	}
-	for name, tc := range tests {
-		t.Run(name, func(t *testing.T) {
-			store, err := Open(Options{Mode: Memory, Check: true})
-			noError(t, err)
-			options := newTestStorageOn(t, store).opts
-			if tc.noNewFunc {
-				options.NewFunc = nil
-			}
-			pods, err := NewStorage(store, options)
-			noError(t, err)
-			pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Labels: map[string]string{"k": "stored"}}}
-			noError(t, pods.Create(t.Context(), key, pod, nil, 0))
-			listed := listPodsUnder(t, pods, "/pods/")[0]
-			noError(t, store.verify())
+	store, err := Open(Options{Mode: Memory, selfCheck: true})
+	noError(t, err)
+	pods, err := NewStorage(store, newTestStorageOn(t, store).opts)
+	noError(t, err)
+	pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Labels: map[string]string{"k": "stored"}}}
+	noError(t, pods.Create(t.Context(), key, pod, nil, 0))
+	listed := listPodsUnder(t, pods, "/pods/")[0]
+	noError(t, store.verify())
 
-			listed.Labels["k"] = "changed"
+	listed.Labels["k"] = "changed"
 
-			listedAgain := listPodsUnder(t, pods, "/pods/")[0]
-			if tc.wantReported {
-				wantErrorContains(t, "Verify", store.verify(), key)
-				wantErrorContains(t, "Close", store.Close(), key)
-			} else {
-				wantEqual(t, "label for the next reader", listedAgain.Labels["k"], "stored")
-				noError(t, store.verify())
-				noError(t, store.Close())
-			}
-		})
-	}
+	wantErrorContains(t, "verify", store.verify(), key)
+	wantErrorContains(t, "Close", store.Close(), key)
 }

@@ -131,14 +131,14 @@ func (b *testStorage) setTransformer(t value.Transformer) {
 
 // increase makes one write that no resource sees.
 func (b *testStorage) increase(ctx context.Context, t *testing.T) int64 {
-	return put(t, b.store, "/elsewhere", "ok", AnyRevision)
+	return put(t, b.store, "/elsewhere", "ok", anyRevision)
 }
 
 // compact compacts the store. Like etcd's compactor, it also writes once.
 func (b *testStorage) compact(ctx context.Context, t *testing.T, resourceVersion string) {
 	rev, err := b.versioner.ParseResourceVersion(resourceVersion)
 	if err == nil {
-		put(t, b.store, "/compacted", resourceVersion, AnyRevision)
+		put(t, b.store, "/compacted", resourceVersion, anyRevision)
 		err = b.store.Compact(int64(rev))
 	}
 	if err != nil {

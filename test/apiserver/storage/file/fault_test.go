@@ -47,12 +47,12 @@ func (c *script) step(s *Store, i int) error {
 	for range 1 + c.rng.Intn(3) {
 		key := fmt.Sprintf("/k/%02d", c.rng.Intn(30))
 		if _, ok := next[key]; ok && c.rng.Intn(3) == 0 {
-			ops = append(ops, Op{Key: key, Expect: AnyRevision})
+			ops = append(ops, Op{Key: key, Expect: anyRevision})
 			delete(next, key)
 			continue
 		}
 		value := fmt.Sprintf("%d %s", i, make([]byte, c.rng.Intn(900)))
-		ops = append(ops, Op{Key: key, Value: []byte(value), Expect: AnyRevision})
+		ops = append(ops, Op{Key: key, Value: []byte(value), Expect: anyRevision})
 		next[key] = value
 	}
 	r, err := s.Txn(context.Background(), ops...)
@@ -86,14 +86,14 @@ func (c *script) check(t *testing.T, s *Store, about string) {
 // reopen opens the store that is left on a disk, checks its content and writes to it.
 func (c *script) reopen(t *testing.T, disk *memFS, about string) {
 	t.Helper()
-	s, err := Open(Options{Dir: "/d", FS: disk})
+	s, err := Open(Options{Dir: "/d", fs: disk})
 	if err != nil {
 		t.Errorf("%s: %v", about, err)
 		return
 	}
 	c.check(t, s, about)
 	rev := s.Revision()
-	if r, err := s.Put(context.Background(), "/after", []byte("x"), AnyRevision); err != nil || r.Revision != rev+1 {
+	if r, err := s.Put(context.Background(), "/after", []byte("x"), anyRevision); err != nil || r.Revision != rev+1 {
 		t.Errorf("%s: a write after it: %+v %v", about, r, err)
 	}
 	if err := s.Close(); err != nil {
@@ -132,7 +132,7 @@ func TestEveryCallFails(t *testing.T) {
 					return kind.err, kind.short
 				}
 				c := newScript(7)
-				s, err := Open(Options{Dir: "/d", FS: disk})
+				s, err := Open(Options{Dir: "/d", fs: disk})
 				if err == nil {
 					if err := c.run(s, steps); err != nil {
 						c.run(s, 5) // the store must refuse writes, not hang
@@ -168,7 +168,7 @@ func TestPowerCuts(t *testing.T) {
 	}
 	for seed := range runs {
 		disk := newMemFS()
-		s, err := Open(Options{Dir: "/d", FS: disk})
+		s, err := Open(Options{Dir: "/d", fs: disk})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,7 +206,7 @@ func TestPowerCuts(t *testing.T) {
 
 func TestNoWritesAfterFailedSync(t *testing.T) {
 	disk := newMemFS()
-	s, err := Open(Options{Dir: "/d", FS: disk})
+	s, err := Open(Options{Dir: "/d", fs: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func TestNoWritesAfterFailedSync(t *testing.T) {
 // write, so it must not be returned if the batch cannot be written.
 func TestFailedBatchIsNotRevealed(t *testing.T) {
 	disk := newMemFS()
-	s, err := Open(Options{Dir: "/d", FS: disk})
+	s, err := Open(Options{Dir: "/d", fs: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +273,7 @@ func TestFailedBatchIsNotRevealed(t *testing.T) {
 
 func TestFullDisk(t *testing.T) {
 	disk := newMemFS()
-	s, err := Open(Options{Dir: "/d", FS: disk})
+	s, err := Open(Options{Dir: "/d", fs: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +287,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	var refusal error
 	for i := 0; refusal == nil && i < 10_000; i++ {
-		_, refusal = s.Put(context.Background(), "/fill", make([]byte, 60<<10), AnyRevision)
+		_, refusal = s.Put(context.Background(), "/fill", make([]byte, 60<<10), anyRevision)
 		s.log.reserved = min(s.log.reserved, s.log.end) // whatever was reserved in advance is used up
 	}
 	if !errors.Is(refusal, ErrFull) {
@@ -302,7 +302,7 @@ func TestFullDisk(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s, err = Open(Options{Dir: "/d", FS: disk.killed()})
+	s, err = Open(Options{Dir: "/d", fs: disk.killed()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -315,7 +315,7 @@ func TestFullDisk(t *testing.T) {
 // TestBitFlips changes single bits of the files. Each change must be detected or have no effect.
 func TestBitFlips(t *testing.T) {
 	disk := newMemFS()
-	s, err := Open(Options{Dir: "/d", FS: disk})
+	s, err := Open(Options{Dir: "/d", fs: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -341,7 +341,7 @@ func TestBitFlips(t *testing.T) {
 		bit := rng.Intn(len(data) * 8)
 		data[bit/8] ^= 1 << (bit % 8)
 		about := fmt.Sprintf("bit %d of %s", bit, name)
-		s, err := Open(Options{Dir: "/d", FS: next})
+		s, err := Open(Options{Dir: "/d", fs: next})
 		if err != nil {
 			var corrupt *CorruptError
 			var format *FormatError

@@ -40,7 +40,7 @@ type files struct {
 }
 
 // listFiles returns the files in dir that belong to a store.
-func listFiles(fs FS, dir string) (files, error) {
+func listFiles(fs fileSystem, dir string) (files, error) {
 	var f files
 	names, err := fs.Names(dir)
 	for _, name := range names {
@@ -63,7 +63,7 @@ func listFiles(fs FS, dir string) (files, error) {
 
 // firstSegment returns the index of the segment that contains the first write after revision rev. It passes over damaged
 // headers, so that the segments before them can be read: whoever reads on from the result finds the damage.
-func (f *files) firstSegment(fs FS, dir string, rev int64) (int, error) {
+func (f *files) firstSegment(fs fileSystem, dir string, rev int64) (int, error) {
 	damage := &CorruptError{File: filepath.Join(dir, segmentName(1)),
 		Reason: fmt.Sprintf("the part of the log that follows revision %d is missing", rev)}
 	for i := len(f.segments) - 1; i >= 0; i-- {

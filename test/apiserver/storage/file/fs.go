@@ -5,14 +5,14 @@ package file
 
 import "io"
 
-// FS is the file system that a store uses. Tests replace it to simulate failures.
-type FS interface {
+// fileSystem is the file system that a store uses. Tests replace it to simulate failures.
+type fileSystem interface {
 	// MkdirAll creates the folder and its missing parents, for the owner only.
 	MkdirAll(dir string) error
 	// Create creates a file that must not exist, for the owner only, and opens it for reading and writing.
-	Create(name string) (File, error)
+	Create(name string) (openFile, error)
 	// Open opens a file for reading and, if write is set, for writing. It does not follow a symbolic link.
-	Open(name string, write bool) (File, error)
+	Open(name string, write bool) (openFile, error)
 	// Names returns the names of the files in a folder, sorted.
 	Names(dir string) ([]string, error)
 	// Rename renames a file and replaces an existing one atomically.
@@ -26,8 +26,8 @@ type FS interface {
 	Lock(dir string) (io.Closer, error)
 }
 
-// File is an open file.
-type File interface {
+// openFile is a file that a fileSystem has opened.
+type openFile interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer

@@ -14,7 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// lockedDir is the FS through which a store accesses its directory on disk. It keeps the store from
+// lockedDir is the fileSystem through which a store accesses its directory on disk. It keeps the store from
 // touching another store's files if the directory is renamed and a new one takes its place. To that
 // end, it accesses files by base name through an open directory handle, instead of by path. As a
 // result, a store keeps working when its directory is renamed.
@@ -88,11 +88,11 @@ func (d *lockedDir) open(name string, flag int) (file *os.File, err error) {
 	return file, err
 }
 
-func (d *lockedDir) Create(name string) (File, error) {
+func (d *lockedDir) Create(name string) (openFile, error) {
 	return asFile(d.open(filepath.Base(name), os.O_RDWR|os.O_CREATE|os.O_EXCL))
 }
 
-func (d *lockedDir) Open(name string, write bool) (File, error) {
+func (d *lockedDir) Open(name string, write bool) (openFile, error) {
 	return asFile(d.open(filepath.Base(name), openFlag(write)))
 }
 
@@ -120,10 +120,10 @@ func (d *lockedDir) SyncDir(dir string) error {
 	return d.use(func() error { return syncDir(d.root.Open, ".") })
 }
 
-// lockFolder locks the data directory. It returns the FS that the store must use from then on, and
+// lockFolder locks the data directory. It returns the fileSystem that the store must use from then on, and
 // a Closer that releases the lock. Only the real file system is replaced with a lockedDir.
-func lockFolder(fs FS, dir string) (FS, io.Closer, error) {
-	if fs != OS() {
+func lockFolder(fs fileSystem, dir string) (fileSystem, io.Closer, error) {
+	if fs != (osFS{}) {
 		lock, err := fs.Lock(dir)
 		return fs, lock, err
 	}

@@ -30,7 +30,7 @@ func removeMatches(dir, pattern string) error {
 func writeWithSnapshots(t *testing.T, store *Store, key string) {
 	t.Helper()
 	for i := range 3 {
-		revision := put(t, store, key, fmt.Sprint(i), AnyRevision)
+		revision := put(t, store, key, fmt.Sprint(i), anyRevision)
 		noError(t, store.Compact(revision))
 		noError(t, store.Persist())
 	}

@@ -18,9 +18,6 @@ import (
 // osFS is the operating system's file system.
 type osFS struct{}
 
-// OS returns the operating system's file system.
-func OS() FS { return osFS{} }
-
 func (osFS) MkdirAll(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -41,11 +38,11 @@ func (osFS) MkdirAll(dir string) error {
 	return nil
 }
 
-func (osFS) Create(name string) (File, error) {
+func (osFS) Create(name string) (openFile, error) {
 	return asFile(os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL|noFollow, 0o600))
 }
 
-func (osFS) Open(name string, write bool) (File, error) {
+func (osFS) Open(name string, write bool) (openFile, error) {
 	return asFile(os.OpenFile(name, openFlag(write)|noFollow, 0))
 }
 
@@ -56,7 +53,7 @@ func openFlag(write bool) int {
 	return os.O_RDONLY
 }
 
-func asFile(f *os.File, err error) (File, error) {
+func asFile(f *os.File, err error) (openFile, error) {
 	if err != nil {
 		return nil, err
 	}

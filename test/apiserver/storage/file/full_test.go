@@ -113,7 +113,7 @@ func openWithFullDiskAt(t *testing.T, disk *memFS, n int) (failedCall string, er
 		failedCall = fmt.Sprintf("call %d (%s %s)", call, operation, file)
 		return syscall.ENOSPC, false
 	}
-	store, err := Open(Options{Dir: fakeDir, FS: disk, Repair: true})
+	store, err := Open(Options{Dir: fakeDir, fs: disk, Repair: true})
 	disk.fail = nil
 
 	if err == nil {
@@ -135,7 +135,7 @@ func wantRecoverableFailure(t *testing.T, disk *memFS, failedCall string, openEr
 		}
 	}
 
-	store := openTest(t, Options{Dir: fakeDir, FS: disk, Repair: true})
+	store := openTest(t, Options{Dir: fakeDir, fs: disk, Repair: true})
 	wantSameMap(t, failedCall+": keys after a retry", contents(store), wantKeys)
 	noError(t, store.Close())
 }
@@ -155,7 +155,7 @@ func TestWritesResumeAfterAFullDisk(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			disk := newMemFS()
-			store := openTest(t, Options{Dir: fakeDir, FS: disk})
+			store := openTest(t, Options{Dir: fakeDir, fs: disk})
 			if !tc.reserved {
 				noError(t, store.log.file.Truncate(store.log.end))
 			}
@@ -171,7 +171,7 @@ func TestWritesResumeAfterAFullDisk(t *testing.T) {
 			disk.fail = nil
 			put(t, store, "/a", "1", 0)
 
-			restarted := openTest(t, Options{Dir: fakeDir, FS: disk.killed()})
+			restarted := openTest(t, Options{Dir: fakeDir, fs: disk.killed()})
 			wantSameMap(t, "keys after a restart", contents(restarted), map[string]string{"/a": "1"})
 			wantLen(t, "notes after a restart", restarted.Notes(), 0)
 		})

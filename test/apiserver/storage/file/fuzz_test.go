@@ -20,14 +20,14 @@ var writeSeeds = flag.Bool("write-seeds", false, "write the seeds of the fuzz ta
 // realFiles returns a small log and a small snapshot that a store has written.
 func realFiles(t testing.TB) (log, snapshot []byte) {
 	disk := newMemFS()
-	s, err := Open(Options{Dir: "/d", FS: disk})
+	s, err := Open(Options{Dir: "/d", fs: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
 	put(t, s, "/registry/pods/ns/a", "one", 0)
-	put(t, s, "/registry/pods/ns/a", "two", AnyRevision)
+	put(t, s, "/registry/pods/ns/a", "two", anyRevision)
 	if _, err := s.Txn(t.Context(), Op{Key: "/registry/events/e", Value: []byte("x"), Expires: time.Unix(1<<40, 0)},
-		Op{Key: "/registry/pods/ns/a", Expect: AnyRevision}); err != nil {
+		Op{Key: "/registry/pods/ns/a", Expect: anyRevision}); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(s.Compact(3), s.Persist(), s.Close()); err != nil {
@@ -86,7 +86,7 @@ func tryOpen(t *testing.T, files map[string][]byte) {
 		for name, data := range files {
 			disk.names["/d/"+name] = &memFile{data: append([]byte{}, data...)}
 		}
-		s, err := Open(Options{Dir: "/d", FS: disk, Repair: repair})
+		s, err := Open(Options{Dir: "/d", fs: disk, Repair: repair})
 		if err != nil {
 			continue
 		}

@@ -145,7 +145,7 @@ func TestLinearizable(t *testing.T) {
 	for seed := range histories {
 		rng := rand.New(rand.NewSource(int64(seed)))
 		disk := newMemFS()
-		s, err := Open(Options{Dir: "/d", FS: disk})
+		s, err := Open(Options{Dir: "/d", fs: disk})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -173,7 +173,7 @@ func TestLinearizable(t *testing.T) {
 		round()
 		if s.Failure() != nil {
 			s.Close()
-			if s, err = Open(Options{Dir: "/d", FS: disk.powerCut(rng)}); err != nil {
+			if s, err = Open(Options{Dir: "/d", fs: disk.powerCut(rng)}); err != nil {
 				t.Fatal(err)
 			}
 			for _, c := range clients {

@@ -93,7 +93,7 @@ func runKilledChild(dir string) {
 					begun = seq
 				}
 				say("begin %s %d", key, begun)
-				r, err := s.Txn(context.Background(), Op{Key: key, Value: value, Expect: AnyRevision})
+				r, err := s.Txn(context.Background(), Op{Key: key, Value: value, Expect: anyRevision})
 				if err != nil {
 					say("broken %q", err)
 					return

@@ -170,7 +170,7 @@ func restorable(t testing.TB, o Options, n int) (*Store, *Snapshot) {
 func change(t testing.TB, s *Store, n int) {
 	var ops []Op
 	for i := 0; i < n; i += 10 {
-		ops = append(ops, Op{Key: fmt.Sprintf("/registry/configmaps/ns/%06d", i), Value: []byte("changed"), Expect: AnyRevision})
+		ops = append(ops, Op{Key: fmt.Sprintf("/registry/configmaps/ns/%06d", i), Value: []byte("changed"), Expect: anyRevision})
 	}
 	if _, err := s.Txn(context.Background(), ops...); err != nil {
 		t.Fatal(err)
@@ -196,7 +196,7 @@ func TestRestoreAgain(t *testing.T) {
 
 // TestRestoreAboveTheLimit: a write too large to be read again is refused, and the store goes on.
 func TestRestoreAboveTheLimit(t *testing.T) {
-	o := Options{Dir: "/d", FS: newMemFS()}
+	o := Options{Dir: "/d", fs: newMemFS()}
 	s, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -226,7 +226,7 @@ func TestRestoreAboveTheLimit(t *testing.T) {
 func TestCloseWaitsForSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newMemFS()
-		s, err := Open(Options{Dir: "/d", FS: disk})
+		s, err := Open(Options{Dir: "/d", fs: disk})
 		if err != nil {
 			t.Fatal(err)
 		}

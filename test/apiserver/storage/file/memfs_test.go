@@ -129,7 +129,7 @@ func (m *memFS) step(what, name string) (error, bool) {
 
 func (m *memFS) MkdirAll(string) error { return nil }
 
-func (m *memFS) Create(name string) (File, error) {
+func (m *memFS) Create(name string) (openFile, error) {
 	if err, _ := m.step("create", name); err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ func (m *memFS) Create(name string) (File, error) {
 	return &memHandle{fs: m, file: f, name: name}, nil
 }
 
-func (m *memFS) Open(name string, _ bool) (File, error) {
+func (m *memFS) Open(name string, _ bool) (openFile, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.names[name] == nil {

@@ -34,9 +34,15 @@ func TestSpecifiedMethods(t *testing.T) {
 	noError(t, pods.Create(ctx, "/pods/ab/p", &example.Pod{ObjectMeta: meta}, &pod, 0))
 	noError(t, pods.Create(ctx, key, &example.Pod{ObjectMeta: meta}, &pod, 0))
 
-	// GetList matches whole path segments: the namespace "a" does not include "ab".
+	// GetList and Count match whole path segments: the namespace "a" does not include "ab".
 	for prefix, want := range map[string]int{"/pods": 2, "/pods/a": 1, "/pods/a/": 1, "/pods/b": 0} {
 		wantLen(t, "GetList of "+prefix, listPodsUnder(t, pods, prefix), want)
+		count, err := pods.Count(prefix)
+		noError(t, err)
+		wantEqual(t, "Count of "+prefix, count, int64(want))
+	}
+	if _, err := pods.Count("/pods/../secrets"); err == nil {
+		t.Error("Count accepted a key of another resource, want an error")
 	}
 
 	// Each of the remaining steps sends one event, at the store's latest revision.
@@ -71,6 +77,17 @@ func TestSpecifiedMethods(t *testing.T) {
 
 	noError(t, pods.RequestWatchProgress(ctx))
 	wantEvent(watch.Bookmark)
+}
+
+// Without NewFunc, a Storage could neither decode a list nor send a bookmark.
+func TestStorageRequiresNewFunc(t *testing.T) {
+	store := openTest(t, Options{Mode: Memory})
+	options := podStorageFromRESTOptions(t, store).opts
+	options.NewFunc = nil
+
+	_, err := NewStorage(store, options)
+
+	wantErrorContains(t, "NewStorage", err, "NewFunc is required")
 }
 
 // podStorageFromRESTOptions obtains the Storage for Pods in the way that an API server does.

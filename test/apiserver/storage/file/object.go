@@ -44,11 +44,7 @@ func (st *Storage) decodeVersion(ctx context.Context, v *version, rev int64) (*o
 	if err != nil {
 		return nil, err
 	}
-	var into runtime.Object // if nil, the codec chooses the type
-	if st.opts.NewFunc != nil {
-		into = st.opts.NewFunc()
-	}
-	value, err := st.decode(data, into, rev)
+	value, err := st.decode(data, st.opts.NewFunc(), rev)
 	return &object{storage: st, value: value, size: len(v.value)}, err
 }
 
@@ -61,9 +57,6 @@ type decoded struct {
 
 // sharedObject returns the object in d. If it is not there, it is decoded from v and gets the revision rev.
 func (st *Storage) sharedObject(ctx context.Context, d *decoded, v *version, rev int64) (*object, error) {
-	if st.opts.NewFunc == nil {
-		return st.decodeVersion(ctx, v, rev)
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if o := d.object.Value(); o != nil && o.storage == st {
@@ -72,7 +65,7 @@ func (st *Storage) sharedObject(ctx context.Context, d *decoded, v *version, rev
 	o, err := st.decodeVersion(ctx, v, rev)
 	if err == nil {
 		d.object = weak.Make(o)
-		if st.store.opts.Check {
+		if st.store.opts.selfCheck {
 			st.store.shared.add(v.key, o.value)
 		}
 	}

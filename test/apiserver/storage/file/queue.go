@@ -59,8 +59,8 @@ func (q *queue) close() {
 
 // do runs the request and fills in its result.
 func (s *Store) do(r *request) error {
-	if s.opts.ReadOnly {
-		return apiError(errors.Join(ErrReadOnly, s.Failure()))
+	if s.opts.readOnly {
+		return apiError(errors.Join(errReadOnly, s.Failure()))
 	}
 	q := &s.queue
 	q.mu.Lock()

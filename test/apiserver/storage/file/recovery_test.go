@@ -74,7 +74,7 @@ func TestCorruptLog(t *testing.T) {
 		if got := contents(s); !maps.Equal(got, before) || len(s.Notes()) > 0 {
 			t.Errorf("opened again with %d keys, want %d; notes: %v", len(got), len(before), s.Notes())
 		}
-		put(t, s, "/new", "value", AnyRevision)
+		put(t, s, "/new", "value", anyRevision)
 		if err := errors.Join(s.Compact(s.Revision()), s.Persist(), s.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -161,12 +161,12 @@ func TestMissingSegment(t *testing.T) {
 	dir := t.TempDir()
 	s := openTest(t, Options{Dir: dir})
 	for range 3 {
-		put(t, s, "/a", "1", AnyRevision)
+		put(t, s, "/a", "1", anyRevision)
 		if err := s.Persist(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	put(t, s, "/a", "1", AnyRevision)
+	put(t, s, "/a", "1", anyRevision)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -146,10 +146,10 @@ func wantRepairable(t *testing.T, damagedFile string, want repairOutcome) {
 	}
 
 	// Read the damaged directory, repair it in place, and then open it normally.
-	for _, options := range []Options{{Dir: dir, ReadOnly: true}, {Dir: dir, Repair: true}, {Dir: dir}} {
+	for _, options := range []Options{{Dir: dir, readOnly: true}, {Dir: dir, Repair: true}, {Dir: dir}} {
 		store := openTest(t, options)
 		wantEqual(t, fmt.Sprintf("keys with %+v", options), len(contents(store)), want.keptKeys)
-		if !options.ReadOnly {
+		if !options.readOnly {
 			noError(t, store.Persist())
 		}
 		noError(t, store.Close())

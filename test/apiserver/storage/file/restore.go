@@ -42,13 +42,13 @@ type Restored struct {
 // new revisions, in one batch, so all watches continue and see the changes. Other writers wait meanwhile.
 //
 // First it deletes the keys that were created since the snapshot, in descending order of their rank. Then it writes those
-// that were changed or deleted, in ascending order. If rank is nil, it is DefinitionsFirst.
+// that were changed or deleted, in ascending order. If rank is nil, CRDs rank below all other objects.
 func (s *Store) Restore(ctx context.Context, p *Snapshot, rank func(key string) int) (Restored, error) {
 	if p.store != s {
 		return Restored{}, errForeignSnapshot
 	}
 	if rank == nil {
-		rank = DefinitionsFirst
+		rank = definitionsFirst
 	}
 	var result Restored
 	err := s.do(&request{run: func() error {
@@ -85,9 +85,9 @@ func (s *Store) Restore(ctx context.Context, p *Snapshot, rank func(key string) 
 	return result, nil
 }
 
-// DefinitionsFirst ranks custom resource definitions below all other objects: Restore writes them first and deletes them
+// definitionsFirst ranks custom resource definitions below all other objects: Restore writes them first and deletes them
 // last.
-func DefinitionsFirst(key string) int {
+func definitionsFirst(key string) int {
 	if strings.Contains(key, "/apiextensions.k8s.io/customresourcedefinitions/") {
 		return 0
 	}

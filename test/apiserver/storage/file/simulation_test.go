@@ -138,7 +138,7 @@ func (s *simulation) runProcess() {
 	if s.rng.Intn(4) == 0 {
 		mode = Relaxed
 	}
-	store, err := Open(Options{Dir: "/d", FS: s.disk, Mode: mode, SnapshotBytes: 1 << 40})
+	store, err := Open(Options{Dir: "/d", fs: s.disk, Mode: mode, SnapshotBytes: 1 << 40})
 	s.logf("open in mode %v: %v", mode, err)
 	if s.afterCrash == nil {
 		s.opened(store, mode, err)
@@ -239,13 +239,13 @@ func (s *simulation) opened(store *Store, mode Mode, err error) {
 // checkRepair checks that a repaired folder still contains everything that was synced, and that it can be opened again.
 func (s *simulation) checkRepair() {
 	s.disk.fail = nil
-	store, err := Open(Options{Dir: "/d", FS: s.disk, Repair: true})
+	store, err := Open(Options{Dir: "/d", fs: s.disk, Repair: true})
 	if err != nil {
 		s.errorf("repair a damaged folder: %v", err)
 		return
 	}
 	store.Close()
-	if store, err = Open(Options{Dir: "/d", FS: s.disk}); err != nil {
+	if store, err = Open(Options{Dir: "/d", fs: s.disk}); err != nil {
 		s.errorf("open a repaired folder: %v", err)
 		return
 	}

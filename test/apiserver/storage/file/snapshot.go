@@ -136,7 +136,7 @@ func (j *snapshotJob) run() error {
 
 // save writes the snapshot and reads it again to check it.
 func (j *snapshotJob) save() error {
-	fs, dir := j.store.opts.FS, j.store.opts.Dir
+	fs, dir := j.store.opts.fs, j.store.opts.Dir
 	name := filepath.Join(dir, snapshotName(uint64(j.view.rev)))
 	temp := name + ".tmp"
 	err := j.write(temp)
@@ -159,8 +159,8 @@ func (j *snapshotJob) save() error {
 
 func (j *snapshotJob) write(name string) error {
 	s := j.store
-	_ = s.opts.FS.Remove(name) // from an earlier attempt
-	f, err := s.opts.FS.Create(name)
+	_ = s.opts.fs.Remove(name) // from an earlier attempt
+	f, err := s.opts.fs.Create(name)
 	if err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (j *snapshotJob) write(name string) error {
 
 // snapshotWriter writes frames until there is an error.
 type snapshotWriter struct {
-	file    File
+	file    openFile
 	id      storeID
 	end     int64
 	lastSum uint32
@@ -218,7 +218,7 @@ func (w *snapshotWriter) flush(kind frameType, count int) {
 
 // removeOld removes all snapshots but the newest two, and the log segments that are older than both.
 func (j *snapshotJob) removeOld() error {
-	fs, dir := j.store.opts.FS, j.store.opts.Dir
+	fs, dir := j.store.opts.fs, j.store.opts.Dir
 	files, err := listFiles(fs, dir)
 	if err != nil || len(files.snapshots) < keptSnapshots {
 		return err
@@ -245,7 +245,7 @@ func (j *snapshotJob) removeOld() error {
 }
 
 // readSnapshot calls yield for each version in a snapshot, in the order of their keys.
-func readSnapshot(fs FS, name string, yield func(*version) error) (fileHeader, error) {
+func readSnapshot(fs fileSystem, name string, yield func(*version) error) (fileHeader, error) {
 	file, err := fs.Open(name, false)
 	if err != nil {
 		return fileHeader{}, err

@@ -30,7 +30,7 @@ func TestFailedAutomaticSnapshotIsLogged(t *testing.T) {
 
 			synctest.Test(t, func(t *testing.T) {
 				disk := newMemFS()
-				store := openTest(t, Options{Dir: "/d", FS: disk, SnapshotBytes: 1000})
+				store := openTest(t, Options{Dir: "/d", fs: disk, SnapshotBytes: 1000})
 				disk.fail = func(_ int, operation, path string) (err error, shortWrite bool) {
 					if operation == "create" && strings.HasPrefix(filepath.Base(path), tc.failingPrefix) {
 						return errDevice, false

@@ -25,7 +25,7 @@ type Store struct {
 	subscriptions subscriptions
 
 	listed  recentObjects
-	shared  sharedCopies // empty without Options.Check
+	shared  sharedCopies // empty without Options.selfCheck
 	queue   queue
 	log     *log // nil in Memory mode
 	lock    io.Closer
@@ -74,7 +74,7 @@ func Open(o Options) (*Store, error) {
 		s.closeFiles()
 		return nil, fmt.Errorf("open store: %w", err)
 	}
-	if !o.ReadOnly {
+	if !o.readOnly {
 		s.spawn(s.expire)
 	}
 	return s, nil
@@ -110,7 +110,7 @@ func (s *Store) Close() error {
 		s.stop()
 		s.spawning.Unlock()
 		s.work.Wait()
-		if s.log != nil && !s.opts.ReadOnly {
+		if s.log != nil && !s.opts.readOnly {
 			s.err = s.log.close(s.Failure() == nil, s.rev, s.now().UnixNano())
 		}
 		if s.err == nil {

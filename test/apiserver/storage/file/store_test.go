@@ -72,9 +72,9 @@ func TestReopenKeepsEverything(t *testing.T) {
 				}
 				mid := s.Revision()
 				for i := range 100 {
-					put(t, s, fmt.Sprintf("/r/a/%03d", i), fmt.Sprint("second ", i), AnyRevision)
+					put(t, s, fmt.Sprintf("/r/a/%03d", i), fmt.Sprint("second ", i), anyRevision)
 				}
-				if r, err := s.Delete(context.Background(), "/r/a/499", AnyRevision); err != nil || !r.Applied {
+				if r, err := s.Delete(context.Background(), "/r/a/499", anyRevision); err != nil || !r.Applied {
 					t.Fatal(r, err)
 				}
 				if err := s.Compact(mid); err != nil {
@@ -85,7 +85,7 @@ func TestReopenKeepsEverything(t *testing.T) {
 						if err := s.Persist(); err != nil {
 							t.Fatal(err)
 						}
-						put(t, s, "/r/more", "x", AnyRevision)
+						put(t, s, "/r/more", "x", anyRevision)
 					}
 				}
 				want, rev := contents(s), s.Revision()
@@ -223,11 +223,11 @@ func TestRestoreWritesTheDifference(t *testing.T) {
 	sub := s.subscribe("/registry/", true, s.Revision())
 	defer sub.cancel()
 	for _, key := range []string{"/registry/old/ns/x", crd + "old"} {
-		if _, err := s.Delete(context.Background(), key, AnyRevision); err != nil {
+		if _, err := s.Delete(context.Background(), key, anyRevision); err != nil {
 			t.Fatal(err)
 		}
 	}
-	put(t, s, "/registry/pods/changed", "after", AnyRevision)
+	put(t, s, "/registry/pods/changed", "after", anyRevision)
 	put(t, s, crd+"new", "crd", 0)
 	put(t, s, "/registry/new/ns/y", "instance", 0)
 	before := s.Revision()
@@ -280,12 +280,12 @@ func TestRestoreOfAnObjectMadeAgain(t *testing.T) {
 			t.Errorf("restored %+v", kv)
 		}
 	}
-	if _, err := s.Delete(t.Context(), "/registry/pods/a", AnyRevision); err != nil {
+	if _, err := s.Delete(t.Context(), "/registry/pods/a", anyRevision); err != nil {
 		t.Fatal(err)
 	}
 	put(t, s, "/registry/pods/a", "second", 0)
 	restore(deleted, created)
-	put(t, s, "/registry/pods/a", "changed", AnyRevision)
+	put(t, s, "/registry/pods/a", "changed", anyRevision)
 	restore(modified)
 }
 
@@ -300,7 +300,7 @@ func TestExpiry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	put(t, s, "/renewed", "y", AnyRevision)
+	put(t, s, "/renewed", "y", anyRevision)
 	// From the first write, as the key may have expired already if the disk is slow.
 	sub := s.subscribe("/soon", false, made.Revision)
 	defer sub.cancel()

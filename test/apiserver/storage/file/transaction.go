@@ -27,14 +27,11 @@ func kvOf(v *version) *KV {
 	return kv
 }
 
-// AnyRevision makes an [Op] unconditional.
-const AnyRevision = anyRevision
-
 // Op is one write of a transaction.
 type Op struct {
 	Key    string
 	Value  []byte // must not be changed after the call; nil deletes the key
-	Expect int64  // the ModRevision that the key must have: 0 if it must not exist, AnyRevision for no condition
+	Expect int64  // the ModRevision that the key must have: 0 if it must not exist, -1 for no condition
 	// Expires is when the store deletes the key. Zero means never.
 	Expires time.Time
 }
@@ -66,7 +63,7 @@ func (s *Store) Put(ctx context.Context, key string, value []byte, expect int64)
 	return s.Txn(ctx, Op{Key: key, Value: value, Expect: expect})
 }
 
-// Delete deletes a key if its ModRevision is expect. If the key does not exist and expect is AnyRevision or 0, the delete
+// Delete deletes a key if its ModRevision is expect. If the key does not exist and expect is -1 or 0, the delete
 // counts as applied and changes nothing.
 func (s *Store) Delete(ctx context.Context, key string, expect int64) (Result, error) {
 	return s.Txn(ctx, Op{Key: key, Expect: expect})
