@@ -101,7 +101,7 @@ func copyFile(from, to string) error {
 // replacements would then be needed in every program.
 const serverVersion = "test/envtest/program/version.go"
 
-var serverVersionLine = regexp.MustCompile(`(?m)^const Version = "[^"]*"$`)
+var serverVersionLine = regexp.MustCompile(`(?m)^const releasedVersion = "[^"]*"$`)
 
 func stampServer(dir, version string) error {
 	name := filepath.Join(dir, serverVersion)
@@ -110,9 +110,9 @@ func stampServer(dir, version string) error {
 		return fmt.Errorf("set the API server's version: %w", err)
 	}
 	if n := len(serverVersionLine.FindAll(b, -1)); n != 1 {
-		return fmt.Errorf("set the API server's version: %s has %d lines of the form `const Version = \"…\"`, not one", serverVersion, n)
+		return fmt.Errorf("set the API server's version: %s has %d lines of the form `const releasedVersion = \"…\"`, not one", serverVersion, n)
 	}
-	b = serverVersionLine.ReplaceAll(b, fmt.Appendf(nil, "const Version = %q", version))
+	b = serverVersionLine.ReplaceAll(b, fmt.Appendf(nil, "const releasedVersion = %q", version))
 	return os.WriteFile(name, b, 0o644)
 }
 

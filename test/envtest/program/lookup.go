@@ -20,7 +20,7 @@ import (
 // with no error, because the caller can build the binary instead. A checksum mismatch, however, is
 // an error.
 func (s source) downloadProgram(ctx context.Context, target string, progress io.Writer) (bool, error) {
-	location := cmp.Or(os.Getenv(EnvPrebuilt), s.release.Address)
+	location := cmp.Or(os.Getenv(envPrebuilt), s.release.Address)
 	if location == "" || location == "off" {
 		return false, nil
 	}
@@ -63,7 +63,7 @@ func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target
 }
 
 // installFromMirror downloads the binary from a mirror, a location that the user has chosen with
-// EnvPrebuilt. It verifies the download against the mirror's own checksums, because a team's own
+// envPrebuilt. It verifies the download against the mirror's own checksums, because a team's own
 // build of a release is not identical to the published binary.
 func (s source) installFromMirror(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	id, err := s.id()

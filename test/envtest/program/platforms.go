@@ -18,7 +18,7 @@ import (
 
 // BuildFor builds the program for others to download, once for each platform, such
 // as "darwin/arm64". It writes them with their checksums to a folder below dir and
-// returns that folder: EnvPrebuilt may name dir, or the place it is copied to. What
+// returns that folder: WHERRY_PREBUILT may name dir, or the place it is copied to. What
 // was built there before for other platforms stays.
 func BuildFor(ctx context.Context, dir string, platforms []string, progress io.Writer) (string, error) {
 	s, err := here(ctx)

@@ -22,10 +22,10 @@ import (
 	"sync"
 )
 
-// EnvPrebuilt names the environment variable that says where programs to download
+// envPrebuilt names the environment variable that says where programs to download
 // are: an http or https address, or the absolute path of a folder. Empty means the
 // address of the last published release, if there is one; "off" means nowhere.
-const EnvPrebuilt = "WHERRY_PREBUILT"
+const envPrebuilt = "WHERRY_PREBUILT"
 
 // checksums is the file beside the programs that lists their SHA-256 checksums,
 // in the format of sha256sum.
@@ -60,12 +60,12 @@ type prebuilt struct {
 	client       *http.Client
 }
 
-// openPrebuilt returns the directory that a value of EnvPrebuilt names.
+// openPrebuilt returns the directory that a value of envPrebuilt names.
 func openPrebuilt(place string) (*prebuilt, error) {
 	if strings.HasPrefix(place, "https://") || strings.HasPrefix(place, "http://") {
 		// The parser's error would quote the password.
 		if u, err := url.Parse(place); err != nil || strings.Contains(u.RawQuery+u.Fragment, "@") {
-			return nil, fmt.Errorf("%s=%s is not an address: correct it, and write special characters of a password with %%", EnvPrebuilt, redact(place))
+			return nil, fmt.Errorf("%s=%s is not an address: correct it, and write special characters of a password with %%", envPrebuilt, redact(place))
 		}
 		url := strings.TrimSuffix(place, "/")
 		// A connection that is kept open would be a leaked goroutine to some tests.
@@ -73,7 +73,7 @@ func openPrebuilt(place string) (*prebuilt, error) {
 		return &prebuilt{address: redact(url), url: url, client: &http.Client{Transport: transport}}, nil
 	}
 	if !filepath.IsAbs(place) {
-		return nil, fmt.Errorf("%s=%s is neither an http or https address nor an absolute path: correct it, or set it to off to have the API server program built", EnvPrebuilt, redact(place))
+		return nil, fmt.Errorf("%s=%s is neither an http or https address nor an absolute path: correct it, or set it to off to have the API server program built", envPrebuilt, redact(place))
 	}
 	client := &http.Client{Transport: http.NewFileTransportFS(os.DirFS(place))}
 	return &prebuilt{address: filepath.Clean(place), url: "file://", client: client}, nil
@@ -121,7 +121,7 @@ func (p *prebuilt) install(ctx context.Context, want checksum, target string, pr
 	sum := sha256.Sum256(packed)
 	if got := hex.EncodeToString(sum[:]); got != want.value {
 		return fmt.Errorf("%w: %s/%s has %s, and %s says %s; it is not used: put the right files there, or set %s=off to have the program built",
-			errChecksum, p.address, thisBinary, got, want.listedIn, want.value, EnvPrebuilt)
+			errChecksum, p.address, thisBinary, got, want.listedIn, want.value, envPrebuilt)
 	}
 	return unpack(packed, target)
 }

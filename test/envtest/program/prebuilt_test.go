@@ -23,7 +23,7 @@ import (
 )
 
 // prebuild builds the program for this machine as others download it. It returns
-// the folder that EnvPrebuilt may name, and the one below it with the files.
+// the folder that envPrebuilt may name, and the one below it with the files.
 func prebuild(t *testing.T, s source) (dir, folder string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -39,7 +39,7 @@ func serve(t *testing.T, handler http.Handler) *httptest.Server {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	t.Setenv(EnvPrebuilt, server.URL)
+	t.Setenv(envPrebuilt, server.URL)
 	return server
 }
 
@@ -50,7 +50,7 @@ func TestDownload(t *testing.T) {
 	limit(t, time.Since(started)+time.Minute) // not enough for a build
 	t.Setenv("PATH", "")                      // nor is there a Go
 	for _, place := range []string{address, address + "/", dir} {
-		t.Setenv(EnvPrebuilt, place)
+		t.Setenv(envPrebuilt, place)
 		s := tree(t, "one") // the same source, somewhere else
 		_, says, told := found(t, s)
 		if says != "one yes" || !strings.Contains(told, downloading+" "+strings.TrimSuffix(place, "/")) {
@@ -66,7 +66,7 @@ func TestDownloadPublished(t *testing.T) {
 	alone(t)
 	publish(t, "v0.9.0", files("nine"))
 	dir, _ := prebuild(t, source{version: "v0.9.0"})
-	t.Setenv(EnvPrebuilt, dir)
+	t.Setenv(envPrebuilt, dir)
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("PATH", "")
 	if _, says, _ := found(t, source{version: "v0.9.0"}); says != "nine yes" {
@@ -81,7 +81,7 @@ func TestChangedSourceIsNotDownloaded(t *testing.T) {
 	alone(t)
 	s := tree(t, "one")
 	dir, _ := prebuild(t, s)
-	t.Setenv(EnvPrebuilt, dir)
+	t.Setenv(envPrebuilt, dir)
 	found(t, s)
 	write(t, s.folder, files("two"))
 	if _, says, told := found(t, s); says != "two yes" || !strings.Contains(told, building) {
@@ -159,7 +159,7 @@ func TestWrongChecksum(t *testing.T) {
 	if !errors.Is(err, errChecksum) || strings.Contains(told.String(), building) {
 		t.Fatalf("error %v; it told %q", err, told.String())
 	}
-	for _, want := range []string{filepath.Base(name), fmt.Sprintf("%x", sha256.Sum256(right)), fmt.Sprintf("%x", sha256.Sum256(wrong)), EnvPrebuilt} {
+	for _, want := range []string{filepath.Base(name), fmt.Sprintf("%x", sha256.Sum256(right)), fmt.Sprintf("%x", sha256.Sum256(wrong)), envPrebuilt} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}
@@ -193,14 +193,14 @@ func TestWhereToDownload(t *testing.T) {
 		{checkout, "", ""},
 		{checkout, "off", ""},
 	} {
-		t.Setenv(EnvPrebuilt, c.value)
+		t.Setenv(envPrebuilt, c.value)
 		var told strings.Builder
 		_, err := c.s.downloadProgram(t.Context(), target, &told)
 		if err != nil || (told.Len() == 0) != (c.where == "") || !strings.Contains(told.String(), c.where) {
 			t.Errorf("%+v with %q: %q, %v; want %q", c.s, c.value, &told, err, c.where)
 		}
 	}
-	t.Setenv(EnvPrebuilt, "some/folder")
+	t.Setenv(envPrebuilt, "some/folder")
 	if _, err := published.downloadProgram(t.Context(), target, io.Discard); err == nil || !strings.Contains(err.Error(), "absolute path") {
 		t.Errorf("a relative path: %v", err)
 	}

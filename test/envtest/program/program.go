@@ -17,12 +17,8 @@ import (
 // Where it is set nothing is looked for and nothing is built.
 const Env = "WHERRY_APISERVER"
 
-// BuildCommand is what to run ahead of tests where a build would not fit into
-// their time. In a module with a vendor directory, add -mod=readonly after "go run".
-const BuildCommand = "go run " + self + "/envtest/build"
-
-// buildAdvice is how errors name BuildCommand.
-const buildAdvice = `"` + BuildCommand + `" (with a vendor directory, use go run -mod=readonly)`
+// buildAdvice names the command to run ahead of tests where a build would not fit into their time.
+const buildAdvice = `"go run ` + self + `/envtest/build" (with a vendor directory, use go run -mod=readonly)`
 
 // Find returns the path of the API server program: the one that Env names, or
 // else one in a folder of its own, which it fills first if the program is missing
@@ -30,7 +26,7 @@ const buildAdvice = `"` + BuildCommand + `" (with a vendor directory, use go run
 // bin/apiserver, made from the module beside this one. Elsewhere it is in the
 // user's cache folder, made from module test/apiserver in this package's version.
 //
-// To make the program means to download it from where EnvPrebuilt says, and to
+// To make the program means to download it from where WHERRY_PREBUILT says, and to
 // build it only if it is not there. Find reports to progress what it does. It holds
 // a lock: of several processes that need a program, one makes it and the others
 // wait. A first build takes minutes; ctx stops it, or the wait for it. In a test

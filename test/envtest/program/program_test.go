@@ -77,7 +77,7 @@ func alone(t *testing.T) (cache string) {
 	cache = t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", cache)
 	t.Setenv(Env, "")
-	t.Setenv(EnvPrebuilt, "off")
+	t.Setenv(envPrebuilt, "off")
 	limit(t, 0)
 	return cache
 }
@@ -192,7 +192,7 @@ func TestOneForAll(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			alone(t)
-			t.Setenv(EnvPrebuilt, c.prebuilt(t))
+			t.Setenv(envPrebuilt, c.prebuilt(t))
 			told := findInProcesses(t, tree(t, "shared"))
 			if n := strings.Count(told, c.made); n != 1 {
 				t.Errorf("made %d times, want once: %s", n, told)
@@ -304,7 +304,7 @@ func TestFindErrors(t *testing.T) {
 		{"no Go", func(t *testing.T, _ string) source {
 			t.Setenv("PATH", t.TempDir())
 			return tree(t, "x")
-		}, []string{"no go command", "install Go", Env, BuildCommand}},
+		}, []string{"no go command", "install Go", Env, buildAdvice}},
 		{"a cache folder that cannot be written to", func(t *testing.T, cache string) source {
 			write(t, cache, map[string]string{"wherry": ""}) // also root cannot write below a file
 			return tree(t, "x")
@@ -322,16 +322,16 @@ func TestFindErrors(t *testing.T) {
 		{"a version that is not published", func(t *testing.T, _ string) source {
 			publish(t, "v0.9.0", files("nine"))
 			return source{version: "v0.8.0"}
-		}, []string{module + "@v0.8.0", BuildCommand, Env}},
+		}, []string{module + "@v0.8.0", buildAdvice, Env}},
 		{"no proxy", func(t *testing.T, _ string) source {
 			publish(t, "v0.9.0", files("nine"))
 			t.Setenv("GOPROXY", "off")
 			return source{version: "v0.9.0"}
-		}, []string{"GOPROXY=off", BuildCommand, Env}},
+		}, []string{"GOPROXY=off", buildAdvice, Env}},
 		{"a time limit that is too near", func(t *testing.T, _ string) source {
 			limit(t, longBuild-time.Minute)
 			return tree(t, "x")
-		}, []string{"7m0s", BuildCommand, "-mod=readonly", "-timeout"}},
+		}, []string{"7m0s", buildAdvice, "-mod=readonly", "-timeout"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.set(t, alone(t))
@@ -392,10 +392,10 @@ func TestVersionOf(t *testing.T) {
 	}
 	write(t, vendor, map[string]string{"modules.txt": "# " + self + " v0.0.0-00010101000000-000000000000 => " + self + " v0.0.0-" + commit + "\n"})
 	for folder, want := range map[string]string{
-		"/go/pkg/mod/" + escaped(self) + "@" + Version:       Version,
-		"/go/pkg/mod/" + escaped(self) + "@v0.0.0-" + commit: "v0.0.0-" + commit,
-		self + "@v0.1.1-0." + commit:                         "v0.0.0-" + commit, // with -trimpath
-		vendor + "/" + self:                                  "v0.0.0-" + commit,
+		"/go/pkg/mod/" + escaped(self) + "@" + releasedVersion: releasedVersion,
+		"/go/pkg/mod/" + escaped(self) + "@v0.0.0-" + commit:   "v0.0.0-" + commit,
+		self + "@v0.1.1-0." + commit:                           "v0.0.0-" + commit, // with -trimpath
+		vendor + "/" + self:                                    "v0.0.0-" + commit,
 	} {
 		if got := versionOf(folder + "/envtest/program/source.go"); got != want {
 			t.Errorf("%s: got %s, want %s", folder, got, want)

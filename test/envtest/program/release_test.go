@@ -63,7 +63,7 @@ type releaseFixture struct {
 
 func newReleaseFixture(t *testing.T) *releaseFixture {
 	alone(t) // Use an empty cache.
-	t.Setenv(EnvPrebuilt, "")
+	t.Setenv(envPrebuilt, "")
 	fixture := &releaseFixture{source: tree(t, "compiled"), hostDir: t.TempDir()}
 	fixture.host = httptest.NewServer(http.FileServer(http.Dir(fixture.hostDir)))
 	t.Cleanup(fixture.host.Close)
@@ -94,7 +94,7 @@ func TestReleaseIsDownloaded(t *testing.T) {
 					fixture.useModule(t, version, "compiled")
 				}
 				locations := map[string]string{"unset": "", "release page": fixture.host.URL, "mirror": fixture.hostDir}
-				t.Setenv(EnvPrebuilt, locations[location])
+				t.Setenv(envPrebuilt, locations[location])
 
 				output, messages := findAndRun(t, fixture.source)
 
@@ -128,7 +128,7 @@ func TestReleaseCannotBeUsed(t *testing.T) {
 			change: func(t *testing.T, fixture *releaseFixture) {
 				fixture.version = releaseTag
 				write(t, fixture.folder, files("compiled anew"))
-				t.Setenv(EnvPrebuilt, fixture.hostDir)
+				t.Setenv(envPrebuilt, fixture.hostDir)
 			},
 			wantReason: differs,
 		},
@@ -174,11 +174,11 @@ func TestReleaseIsCheckedAgainstTheRecord(t *testing.T) {
 
 	withPassword := strings.Replace(fixture.host.URL, "//", "//me:password@", 1)
 	for _, location := range []string{"", fixture.host.URL, fixture.host.URL + "/", withPassword} {
-		t.Setenv(EnvPrebuilt, location)
+		t.Setenv(envPrebuilt, location)
 
 		_, err := fixture.find(t.Context(), io.Discard)
 
-		expect.ErrorIs(t, EnvPrebuilt+"="+location, err, errChecksum)
+		expect.ErrorIs(t, envPrebuilt+"="+location, err, errChecksum)
 	}
 }
 
@@ -196,7 +196,7 @@ func TestExistingDirectoriesOfBinaries(t *testing.T) {
 			tc.source.release = newReleaseFixture(t).release
 			shared := t.TempDir()
 			writePrebuilt(t, filepath.Join(shared, tc.dir), "shared")
-			t.Setenv(EnvPrebuilt, shared)
+			t.Setenv(envPrebuilt, shared)
 			t.Setenv("PATH", "") // The go command must not be needed.
 
 			output, _ := findAndRun(t, tc.source)

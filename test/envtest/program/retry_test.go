@@ -102,7 +102,7 @@ func TestPasswordIsNotPrinted(t *testing.T) {
 		"unsupported scheme": "ftp://me:s3cret@" + host,
 		"no scheme":          "me:s3cret@" + host,
 	} {
-		t.Setenv(EnvPrebuilt, url)
+		t.Setenv(envPrebuilt, url)
 		target := filepath.Join(t.TempDir(), "apiserver")
 		var messages strings.Builder
 

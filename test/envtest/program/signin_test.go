@@ -25,7 +25,7 @@ func TestAnswerThatIsNoGzipFileCountsAsMissing(t *testing.T) {
 				fixture := newReleaseFixture(t)
 				write(t, filepath.Join(fixture.hostDir, releaseTag), map[string]string{thisBinary: answer})
 				if location == "mirror" {
-					t.Setenv(EnvPrebuilt, fixture.hostDir)
+					t.Setenv(envPrebuilt, fixture.hostDir)
 				}
 
 				output, messages := findAndRun(t, fixture.source)
@@ -40,7 +40,7 @@ func TestAnswerThatIsNoGzipFileCountsAsMissing(t *testing.T) {
 // A mirror is searched by the source's hash first, and then by the release's tag.
 func TestMirrorIsSearchedPastASignInPage(t *testing.T) {
 	fixture := newReleaseFixture(t)
-	t.Setenv(EnvPrebuilt, fixture.hostDir)
+	t.Setenv(envPrebuilt, fixture.hostDir)
 	dirByHash := filepath.Join(fixture.hostDir, fixture.release.Source)
 	writePrebuilt(t, dirByHash, "overwritten")
 	write(t, dirByHash, map[string]string{thisBinary: signInPage})

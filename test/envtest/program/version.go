@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// Version is the released version of the module with the program's source that
+// releasedVersion is the released version of the module with the program's source that
 // goes with this package. No go.mod requires that module: its requirements on
 // Kubernetes' unpublished modules would break every importer.
-const Version = "v0.1.0"
+const releasedVersion = "v0.1.0"
 
-// isPlaceholder reports whether a version stands for a clone: it is Version before make release has
+// isPlaceholder reports whether a version stands for a clone: it is releasedVersion before make release has
 // set it, or what go.mod requires beside a replace line. Whatever a host serves for it is not ours.
 func isPlaceholder(version string) bool {
 	return version == "v0.1.0" || version == "v0.0.0-00010101000000-000000000000"
@@ -37,5 +37,5 @@ func versionOf(file string) string {
 	if commit := atCommit.FindStringSubmatch(strings.ReplaceAll(file, "!", "")); commit != nil {
 		return "v0.0.0-" + commit[1] // valid whatever tags that module has
 	}
-	return Version
+	return releasedVersion
 }
