@@ -21,22 +21,29 @@ import (
 //
 // Two Sites play a database cluster and a
 // user who has an account on the cluster's server. When both are deleted, the user's clean-up must
-// still drop the account if the server runs. If the server is gone, it must not block the deletion.
+// still drop the account if the server runs. If the server is gone or has no ready pod, it must not
+// block the deletion.
 func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
 	for _, tc := range []struct {
 		name            string
 		deleteNamespace bool // otherwise, only the two Sites are deleted
+		replicas        int32
 		wantDropped     bool
 	}{
-		{name: "undeploy", deleteNamespace: false, wantDropped: true},
-		{name: "namespace", deleteNamespace: true, wantDropped: false},
+		{name: "undeploy", replicas: 1, wantDropped: true},
+		{name: "suspended", replicas: 0, wantDropped: false},
+		{name: "namespace", deleteNamespace: true, replicas: 1, wantDropped: false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			f := newSiteFixture(t)
 			ctx, c, database := t.Context(), f.live, f.site
-			server := deployment(database.Namespace, "server", 1)
+			server := deployment(database.Namespace, "server", tc.replicas)
 			children := childrenOfKinds("cluster", &appsv1.DeploymentList{})
 			harness.Must(t, children.Apply(ctx, f.live, database, server))
+			harness.Within(t, harness.Timeout, "the server has its ready pods", func() bool {
+				harness.Must(t, c.Get(ctx, client.ObjectKeyFromObject(server), server))
+				return server.Status.ReadyReplicas == tc.replicas
+			})
 			user := &v1alpha1.Site{ObjectMeta: f.objectMeta("user")}
 			harness.Must(t, f.live.Create(ctx, user))
 
@@ -46,7 +53,7 @@ func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
 				if client.IgnoreNotFound(err) != nil {
 					return err
 				}
-				serverRuns := err == nil && server.DeletionTimestamp == nil
+				serverRuns := err == nil && server.DeletionTimestamp == nil && server.Status.ReadyReplicas > 0
 				if database.DeletionTimestamp != nil && !serverRuns {
 					return nil // skip the cleanup
 				}
