@@ -65,7 +65,6 @@ func TestBackupRunsOnceAndPrunesOnlyFinishedJobs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			backup := daily()
-			backup.Spec.Job.TTLSecondsAfterFinished = new(int32(1))
 			w := newWorld(t, append(c.jobs, backup)...)
 
 			result, err := (&BackupReconciler{w, atNoon}).sync(t.Context(), backup)
@@ -76,7 +75,7 @@ func TestBackupRunsOnceAndPrunesOnlyFinishedJobs(t *testing.T) {
 			wantEqual(t, "the timer", result.RequeueAfter, 12*time.Hour)
 			wantEqual(t, "no run is noted", backup.Status.LastRun.IsZero(), reason == "Retrying")
 
-			// The Job must not get the TTL from the spec, or it could vanish with its result.
+			// The Job must have no TTL, or it could vanish with its result.
 			var stored batchv1.Job
 			must(t, w.Get(t.Context(), client.ObjectKey{Namespace: "a", Name: today}, &stored))
 			wantEqual(t, "the TTL", stored.Spec.TTLSecondsAfterFinished, nil)

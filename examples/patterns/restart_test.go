@@ -23,7 +23,7 @@ import (
 func restartIn(phase string, left time.Duration) *api.Restart {
 	restart := &api.Restart{
 		ObjectMeta: named("web"),
-		Spec:       api.RestartSpec{StatefulSet: "db", Job: &batchv1.JobSpec{}},
+		Spec:       api.RestartSpec{StatefulSet: "db", Job: &api.Job{Image: "example.com/main"}},
 		Status:     api.RestartStatus{Phase: phase, Deadline: metav1.NewTime(noon.Add(left))},
 	}
 	if phase == "Deleting" || phase == "Starting" {
@@ -231,18 +231,6 @@ func TestPlanIsStoredBeforeAPodIsDeleted(t *testing.T) {
 	must(t, err)
 	want := []api.Pod{{Name: "p", UID: "p"}, {Name: "q", UID: "q"}}
 	wantEqual(t, "the stored pods", restart.Status.Pods, want)
-}
-
-// The timeout of the phase is only a default for the Job's activeDeadlineSeconds.
-func TestJobOfARestartKeepsItsOwnDeadline(t *testing.T) {
-	restart := restartIn("Preparing", time.Minute)
-	restart.Spec.Job.ActiveDeadlineSeconds = new(int64(5))
-	r := &RestartReconciler{newWorld(t), atNoon}
-
-	created, err := r.getOrCreateJob(t.Context(), restart, "prepare")
-
-	must(t, err)
-	wantEqual(t, "the spec", &created.Spec, restart.Spec.Job)
 }
 
 // During a scale-down, a ready pod that is about to go must not make up for an unready one.

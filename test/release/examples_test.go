@@ -34,8 +34,8 @@ func TestExamplesAreGenerated(t *testing.T) {
 		// earlier releases. No marker can remove the rules of metav1.Condition.
 		loosen func(crdNode)
 	}{
-		{typesDir: "patterns/api", crdFile: "patterns/api/crds.yaml", loosen: acceptAnyJobOrCondition},
-		{typesDir: "hosted/api", crdFile: "hosted/api/crd.yaml", loosen: acceptAnyJobOrCondition},
+		{typesDir: "patterns/api", crdFile: "patterns/api/crds.yaml", loosen: acceptAnyCondition},
+		{typesDir: "hosted/api", crdFile: "hosted/api/crd.yaml", loosen: acceptAnyCondition},
 		{typesDir: "database/reconciler", crdFile: "database/crd.yaml", loosen: acceptAnyConditionValues},
 	} {
 		t.Run(example.typesDir, func(t *testing.T) {
@@ -117,17 +117,11 @@ func (n crdNode) at(path ...string) crdNode {
 	return n
 }
 
-// acceptAnyJobOrCondition replaces the schemas of spec.job and of conditions with one that accepts
-// any object. This also keeps thousands of lines out of the file. A marker would do that too, but
-// users copy the types, and their CRDs should check the Job.
-func acceptAnyJobOrCondition(fields crdNode) {
-	job := fields.at("spec", "properties", "job")
-	condition := fields.at("status", "properties", "conditions", "items")
-	for _, schema := range []crdNode{job, condition} {
-		if schema != nil {
-			clear(schema)
-			schema["type"], schema["x-kubernetes-preserve-unknown-fields"] = "object", true
-		}
+// acceptAnyCondition replaces the schema of conditions with one that accepts any object.
+func acceptAnyCondition(fields crdNode) {
+	if schema := fields.at("status", "properties", "conditions", "items"); schema != nil {
+		clear(schema)
+		schema["type"], schema["x-kubernetes-preserve-unknown-fields"] = "object", true
 	}
 }
 

@@ -119,6 +119,12 @@ var suites = []suite{
 		{name: "TestFailedJobFailsTheRestart", reason: needsCluster},
 		{name: "TestFailedBackupStaysFailedWithoutItsJob", reason: needsCluster},
 		{name: "TestJobOfARestartHasADeadlineAndNoTTL", reason: needsCluster},
+		{name: "TestInstanceAccountAndNamespaceAreDeletedInEveryOrder", reason: needsCluster},
+		{name: "TestAdviceFinishesTheDeletionOfAnAccount", reason: needsCluster},
+		{name: "TestAccountOfATerminatingInstanceIsDroppedIfPossible", reason: needsCluster},
+		{name: "TestAccountThatWasNeverCreatedIsDeletedWithoutItsServer", reason: needsCluster},
+		{name: "TestAccountOfSomebodyElseIsLeftAlone", reason: needsCluster},
+		{name: "TestAccountOutlivesItsInstance", reason: needsCluster},
 	}},
 	{dir: "integration/manager", oldestOnly: true},
 	{dir: "integration/examples", oldestOnly: true, omitted: []omission{

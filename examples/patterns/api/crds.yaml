@@ -3,6 +3,79 @@
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: accounts.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Account
+    listKind: AccountList
+    plural: accounts
+    singular: account
+  scope: Namespaced
+  versions:
+    - additionalPrinterColumns:
+        - jsonPath: .status.conditions[?(@.type=="Ready")].status
+          name: Ready
+          type: string
+        - jsonPath: .status.conditions[?(@.type=="Ready")].message
+          name: Status
+          type: string
+      name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                deletionPolicy:
+                  default: Retain
+                  enum:
+                    - Retain
+                    - Delete
+                  type: string
+                instance:
+                  pattern: ^[a-z][-a-z0-9]{0,51}$
+                  type: string
+                  x-kubernetes-validations:
+                    - message: create a new Account instead
+                      rule: self == oldSelf
+                readOnly:
+                  type: boolean
+              required:
+                - instance
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: the name must have at most 63 characters
+              rule: self.metadata.name.size() <= 63
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: backups.patterns.example.com
 spec:
   group: patterns.example.com
@@ -33,8 +106,17 @@ spec:
                   minimum: 1
                   type: integer
                 job:
+                  properties:
+                    args:
+                      items:
+                        type: string
+                      type: array
+                    image:
+                      minLength: 1
+                      type: string
+                  required:
+                    - image
                   type: object
-                  x-kubernetes-preserve-unknown-fields: true
               required:
                 - history
                 - hours
@@ -65,6 +147,63 @@ spec:
           x-kubernetes-validations:
             - message: the name must have at most 52 characters
               rule: self.metadata.name.size() <= 52
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: instances.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Instance
+    listKind: InstanceList
+    plural: instances
+    singular: instance
+  scope: Namespaced
+  versions:
+    - name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                image:
+                  minLength: 1
+                  type: string
+                suspend:
+                  type: boolean
+              required:
+                - image
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: the name must start with a letter, and have no dot and at most 52 characters
+              rule: self.metadata.name.matches('^[a-z][-a-z0-9]{0,51}$')
       served: true
       storage: true
       subresources:
@@ -169,8 +308,17 @@ spec:
             spec:
               properties:
                 job:
+                  properties:
+                    args:
+                      items:
+                        type: string
+                      type: array
+                    image:
+                      minLength: 1
+                      type: string
+                  required:
+                    - image
                   type: object
-                  x-kubernetes-preserve-unknown-fields: true
                 statefulSet:
                   maxLength: 253
                   minLength: 1

@@ -23,6 +23,8 @@ func AddToScheme(scheme *runtime.Scheme) error {
 		&Route{}, &RouteList{},
 		&Token{}, &TokenList{},
 		&RemoteApp{}, &RemoteAppList{},
+		&Instance{}, &InstanceList{},
+		&Account{}, &AccountList{},
 	)
 	metav1.AddToGroupVersion(scheme, GroupVersion)
 	return nil
@@ -74,4 +76,20 @@ type RemoteAppList struct {
 	metav1.TypeMeta `json:",inline"`
 	metav1.ListMeta `json:"metadata,omitzero"`
 	Items           []RemoteApp `json:"items"`
+}
+
+// InstanceList is a list of Instances.
+// +kubebuilder:object:root=true
+type InstanceList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitzero"`
+	Items           []Instance `json:"items"`
+}
+
+// AccountList is a list of Accounts.
+// +kubebuilder:object:root=true
+type AccountList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitzero"`
+	Items           []Account `json:"items"`
 }

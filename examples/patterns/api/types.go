@@ -4,7 +4,6 @@
 package api
 
 import (
-	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -42,8 +41,19 @@ type BackupSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	History int `json:"history"`
 
-	// Job is the spec of the Job that each run creates.
-	Job batchv1.JobSpec `json:"job"`
+	// Job is what each run executes.
+	Job Job `json:"job"`
+}
+
+// Job is the part of a Kubernetes Job that a user may choose. It is not a whole JobSpec, because
+// the operator creates the Job with its own rights.
+type Job struct {
+	// Image is the container image to run. Its user must be numeric, and not root.
+	// +kubebuilder:validation:MinLength=1
+	Image string `json:"image"`
+
+	// Args are the arguments of the image's entrypoint.
+	Args []string `json:"args,omitempty"`
 }
 
 // BackupStatus records when the Backup last ran. Its conditions describe the newest Job.
@@ -83,7 +93,7 @@ type RestartSpec struct {
 	StatefulSet string `json:"statefulSet"`
 
 	// Job is an optional Job that must complete before the first pod is deleted.
-	Job *batchv1.JobSpec `json:"job,omitempty"`
+	Job *Job `json:"job,omitempty"`
 }
 
 // RestartStatus holds everything that a restarted operator needs to resume the workflow.
@@ -258,6 +268,76 @@ type RemoteAppSpec struct {
 
 // RemoteAppStatus reports whether the Deployment is ready.
 type RemoteAppStatus struct {
+	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
+	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// Instance runs a server with a volume and a password. Its name is limited, because it is that of a
+// Service and part of a label of the StatefulSet's pods.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][-a-z0-9]{0,51}$')",message="the name must start with a letter, and have no dot and at most 52 characters"
+type Instance struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+
+	Spec InstanceSpec `json:"spec"`
+
+	// +kubebuilder:default={observedGeneration:-1}
+	Status InstanceStatus `json:"status,omitzero"`
+}
+
+// InstanceSpec specifies the server.
+type InstanceSpec struct {
+	// Image is the server's container image.
+	// +kubebuilder:validation:MinLength=1
+	Image string `json:"image"`
+
+	// Suspend stops the server, and keeps its data.
+	Suspend bool `json:"suspend,omitempty"`
+}
+
+// InstanceStatus reports whether the server is ready.
+type InstanceStatus struct {
+	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
+	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// Account requests an account of the same name in the server of an Instance.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 63",message="the name must have at most 63 characters"
+// +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
+// +kubebuilder:printcolumn:name=Status,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
+type Account struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+
+	Spec AccountSpec `json:"spec"`
+
+	// +kubebuilder:default={observedGeneration:-1}
+	Status AccountStatus `json:"status,omitzero"`
+}
+
+// AccountSpec specifies where the account is, and what it may do.
+type AccountSpec struct {
+	// Instance names an Instance in the same namespace. The field is immutable, because switching
+	// would leave the account behind.
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new Account instead"
+	// +kubebuilder:validation:Pattern=`^[a-z][-a-z0-9]{0,51}$`
+	Instance string `json:"instance"`
+
+	// ReadOnly keeps the account from changing data.
+	ReadOnly bool `json:"readOnly,omitempty"`
+
+	// DeletionPolicy says whether deleting the Account drops the account or retains it.
+	// +kubebuilder:validation:Enum=Retain;Delete
+	// +kubebuilder:default=Retain
+	DeletionPolicy string `json:"deletionPolicy,omitempty"`
+}
+
+// AccountStatus reports whether the server has the account.
+type AccountStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 }

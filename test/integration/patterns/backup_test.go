@@ -30,7 +30,7 @@ import (
 func newNightlyBackup(namespace string, history int) *api.Backup {
 	return &api.Backup{
 		ObjectMeta: objectMeta(namespace, "nightly"),
-		Spec:       api.BackupSpec{Hours: 24, History: history, Job: jobSpec()},
+		Spec:       api.BackupSpec{Hours: 24, History: history, Job: simulatedJob("complete")},
 	}
 }
 
@@ -62,7 +62,7 @@ func newBackupFixture(t *testing.T, history int) *backupFixture {
 
 func (b *backupFixture) startOperator() {
 	setUp := func(mgr ctrl.Manager) error {
-		r := &patterns.BackupReconciler{Client: mgr.GetClient(), Clock: b.clock}
+		r := &patterns.BackupReconciler{Client: jobSimulator{mgr.GetClient()}, Clock: b.clock}
 		return r.SetupWithManager(mgr)
 	}
 	observe := countRequests(&b.jobsCreated, http.MethodPost, "jobs")
@@ -112,7 +112,7 @@ func (b *backupFixture) awaitJobs(names ...string) {
 
 // setPodBehaviour sets what the simulated pods of later Jobs do, such as "fail" or "complete".
 func (b *backupFixture) setPodBehaviour(what string) {
-	const patch = `{"spec":{"job":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":%q}}}}}}`
+	const patch = `{"spec":{"job":{"args":[%q]}}}`
 	mergePatch(b.t, b.Backup, fmt.Sprintf(patch, what))
 	harness.Eventually(b.t, "the operator has the new spec", func() error {
 		harness.Must(b.t, reload(b.t, b.Backup))
@@ -147,7 +147,9 @@ func TestDeletedJobsDoNotRunAgain(t *testing.T) {
 func TestOnlyOwnFinishedJobsArePruned(t *testing.T) {
 	t.Parallel()
 	b := newBackupFixture(t, 1)
-	foreign := &batchv1.Job{ObjectMeta: objectMeta(b.Namespace, "by-hand"), Spec: jobSpec()}
+	foreign := &batchv1.Job{ObjectMeta: objectMeta(b.Namespace, "by-hand")}
+	foreign.Spec.Template.Spec = podSpec()
+	foreign.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	foreign.Labels = map[string]string{"patterns.example.com/backup": b.Name}
 	create(t, foreign)
 

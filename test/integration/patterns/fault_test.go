@@ -35,6 +35,7 @@ var plans = flag.Int("plans", 4, "how many plans TestFaults tries for each examp
 func TestFaults(t *testing.T) {
 	t.Run("backup", testBackupWithFaults)
 	t.Run("restart", testRestartWithFaults)
+	t.Run("account", testAccountWithFaults)
 }
 
 // A Backup records the run of the next midnight, and does not repeat it if its Job is deleted.
@@ -82,7 +83,7 @@ func testBackupWithFaults(t *testing.T) {
 func testRestartWithFaults(t *testing.T) {
 	const replicas = 2
 	set, restart := newStatefulSet("default", replicas), newRestart("default")
-	restart.Spec.Job = new(jobSpec())
+	restart.Spec.Job = new(simulatedJob("complete"))
 	pods := watchPods(t, "default")
 
 	explore(t, fault.Scenario{

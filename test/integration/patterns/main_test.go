@@ -161,11 +161,26 @@ func podSpec() corev1.PodSpec {
 	return corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}}
 }
 
-// jobSpec returns the spec of a Job that fails if its first pod does.
-func jobSpec() batchv1.JobSpec {
-	job := batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: corev1.PodTemplateSpec{Spec: podSpec()}}
-	job.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	return job
+// simulatedJob returns a Job whose pod does what a value of wherry.dev/simulate says, such as
+// "fail" or "complete". Its reconciler's client must be a jobSimulator.
+func simulatedJob(behaviour string) api.Job {
+	return api.Job{Image: "example.com/main", Args: []string{behaviour}}
+}
+
+// jobSimulator is a client that creates each Job with its first argument as the behaviour of its
+// pod. The Job fails if that pod does, and the pod may take an hour to stop.
+type jobSimulator struct{ client.Client }
+
+func (c jobSimulator) Create(
+	ctx context.Context, obj client.Object, opts ...client.CreateOption,
+) error {
+	if job, ok := obj.(*batchv1.Job); ok {
+		pod := &job.Spec.Template
+		pod.Annotations = map[string]string{"wherry.dev/simulate": pod.Spec.Containers[0].Args[0]}
+		pod.Spec.TerminationGracePeriodSeconds = new(int64(3600))
+		job.Spec.BackoffLimit = new(int32(0))
+	}
+	return c.Client.Create(ctx, obj, opts...)
 }
 
 func create(t *testing.T, objects ...client.Object) {

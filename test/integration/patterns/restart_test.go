@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -65,7 +66,8 @@ func startRestartOperator(t *testing.T, namespace string, now clock.PassiveClock
 // restartController returns a function that adds the example's controller to a manager.
 func restartController(now clock.PassiveClock) func(ctrl.Manager) error {
 	return func(mgr ctrl.Manager) error {
-		return (&patterns.RestartReconciler{Client: mgr.GetClient(), Clock: now}).SetupWithManager(mgr)
+		r := &patterns.RestartReconciler{Client: jobSimulator{mgr.GetClient()}, Clock: now}
+		return r.SetupWithManager(mgr)
 	}
 }
 
@@ -193,7 +195,7 @@ func TestNoStepIsRepeatedAfterAStop(t *testing.T) {
 	const replicas, maxCrashes = 2, 100
 	set, pods := createReadyStatefulSet(t, replicas)
 	restart := newRestart(set.Namespace)
-	restart.Spec.Job = new(jobSpec())
+	restart.Spec.Job = new(simulatedJob("complete"))
 	create(t, restart)
 
 	var jobsCreated, podsDeleted atomic.Int64
@@ -315,8 +317,7 @@ func TestFailedJobFailsTheRestart(t *testing.T) {
 	ns := createNamespace(t)
 	pods := watchPods(t, ns)
 	set, restart := newStatefulSet(ns, 1), newRestart(ns)
-	restart.Spec.Job = new(jobSpec())
-	restart.Spec.Job.Template.Annotations = map[string]string{"wherry.dev/simulate": "fail"}
+	restart.Spec.Job = new(simulatedJob("fail"))
 	create(t, set, restart)
 
 	stop := startRestartOperator(t, ns, clock.RealClock{})
@@ -338,8 +339,8 @@ func TestRejectedJobTimesOut(t *testing.T) {
 	t.Parallel()
 	now := clocktesting.NewFakeClock(time.Now())
 	restart := newRestart(createNamespace(t))
-	restart.Spec.Job = new(jobSpec())
-	restart.Spec.Job.Template.Spec.RestartPolicy = corev1.RestartPolicyAlways // invalid in a Job
+	tooLong := strings.Repeat("x", 1<<18) // for the annotation that jobSimulator makes of it
+	restart.Spec.Job = new(simulatedJob(tooLong))
 	create(t, restart)
 
 	startRestartOperator(t, restart.Namespace, now)
@@ -354,8 +355,7 @@ func TestRejectedJobTimesOut(t *testing.T) {
 func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
 	t.Parallel()
 	restart := newRestart(createNamespace(t))
-	restart.Spec.Job = new(jobSpec())
-	restart.Spec.Job.TTLSecondsAfterFinished = new(int32(0))
+	restart.Spec.Job = new(simulatedJob("complete"))
 	create(t, restart)
 
 	startRestartOperator(t, restart.Namespace, clock.RealClock{})
@@ -372,10 +372,7 @@ func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
 func TestDeletedJobRunsAgainOnlyAfterItsPod(t *testing.T) {
 	t.Parallel()
 	restart := newRestart(createNamespace(t))
-	restart.Spec.Job = new(jobSpec())
-	template := &restart.Spec.Job.Template
-	template.Annotations = map[string]string{"wherry.dev/simulate": "complete:1h,slow-stop"}
-	template.Spec.TerminationGracePeriodSeconds = new(int64(3600))
+	restart.Spec.Job = new(simulatedJob("complete:1h,slow-stop"))
 	create(t, restart)
 
 	startRestartOperator(t, restart.Namespace, clock.RealClock{})

@@ -3,14 +3,6 @@
 
 package situations_test
 
-import (
-	"errors"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/wherry-dev/wherry/client"
-)
-
 // These tests replace the usual one where a guide or a comment says that the reconciler does not
 // cope with a situation. If one fails because the reconciler has improved, update that text.
 
@@ -72,31 +64,4 @@ func agentRepairsItsEntryLater(f *fixture) {
 
 	f.patch(f.objectNamed("Pod", "web"), `{"metadata":{"labels":{"changed":"true"}}}`)
 	f.awaitWorking("one")
-}
-
-// docs/workflows.md: a restored Restart starts again at its first phase, even if it had succeeded.
-func restoredRestartRunsAgain(f *fixture) {
-	f.deploy()
-	f.must(f.checkField("Restart", "one", "status/phase", "Succeeded"))
-
-	f.loseAndRestore()
-
-	// The restored Job has no owner, so it is in the way.
-	f.eventually("the Restart is back at its first phase", func() error {
-		return errors.Join(
-			f.checkField("Restart", "one", "status/phase", "Preparing"),
-			f.checkReady(f.validObject("one"), "reason", "NameTaken"))
-	})
-	f.eventually("all pods are ready", func() error {
-		return f.checkField("StatefulSet", "db", "status/readyReplicas", "3")
-	})
-	pod := f.mustRead(f.objectNamed("Pod", "db-0"))
-
-	// Without that Job, the whole workflow runs a second time.
-	job := f.objectNamed("Job", "one-prepare")
-	f.must(f.live.Delete(f.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
-
-	f.awaitWorking("one")
-	isReplaced := f.mustRead(pod).GetUID() != pod.GetUID()
-	f.must(checkEqual("the pod was replaced again", isReplaced, true))
 }

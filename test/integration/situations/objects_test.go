@@ -47,6 +47,8 @@ var apiVersions = map[string]string{
 	"Trace":       "patterns.example.com/v1",
 	"Route":       "patterns.example.com/v1",
 	"RemoteApp":   "patterns.example.com/v1",
+	"Instance":    "patterns.example.com/v1",
+	"Account":     "patterns.example.com/v1",
 }
 
 // expand replaces the variables of a manifest. Valid objects and children can also use $name.

@@ -21,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/patterns"
+	"github.com/wherry-dev/wherry/examples/patterns/fakeserver"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
@@ -37,7 +38,7 @@ const sharedSecretMetadata = `namespace: $namespace-from, labels: {patterns.exam
 //
 // In manifests, $name is the object's name, and $marker a secret value that must not leak.
 var patternRows = []row{
-	scheduleRow, rotationRow, workflowRow, agentRow, gatewayRow, copierRow, remoteRow,
+	scheduleRow, rotationRow, workflowRow, agentRow, gatewayRow, copierRow, remoteRow, insideRow,
 }
 
 // A Backup runs a Job every midnight, and records the last run that has succeeded.
@@ -59,8 +60,7 @@ var scheduleRow = row{
 	},
 
 	malformed: []string{
-		`{kind: Backup, metadata: {name: bad-job}, spec: {hours: 24, history: 1, job: {}}}`,
-		`{kind: Backup, metadata: {name: undecodable}, spec: {hours: 24, history: 1, job: {template: text}}}`,
+		`{kind: Backup, metadata: {name: bad-job}, spec: {hours: 24, history: 1, job: {image: " "}}}`,
 	},
 	insteadOfUsual: testsBySituation{
 		edit: coveredIn("test/integration/patterns/backup_test.go", "func TestDeletedJobsDoNotRunAgain("),
@@ -107,18 +107,16 @@ var workflowRow = row{
 		spec: {replicas: 3, podManagementPolicy: Parallel,
 		updateStrategy: {type: OnDelete}, selector: {matchLabels: {app: db}},
 		template: {metadata: {labels: {app: db}}, spec: ` + podSpec + `}}}`},
-	object: `{kind: Restart, spec: {statefulSet: db,
-		job: {template: {spec: {restartPolicy: Never, ` + containers + `}}}}}`,
+	object:   `{kind: Restart, spec: {statefulSet: db, job: {image: example.com/main}}}`,
 	children: []child{{kind: "Job", prefix: "$name-prepare"}},
 
 	malformed: []string{
 		`{kind: Restart, metadata: {name: bad-name}, spec: {statefulSet: a/b}}`,
-		`{kind: Restart, metadata: {name: bad-job}, spec: {statefulSet: db, job: {}}}`,
-		`{kind: Restart, metadata: {name: undecodable}, spec: {statefulSet: db, job: {template: text}}}`,
+		`{kind: Restart, metadata: {name: bad-job}, spec: {statefulSet: db, job: {image: " "}}}`,
 	},
 	insteadOfUsual: testsBySituation{
 		workers: twoRestartsOfOneStatefulSet,
-		restore: restoredRestartRunsAgain,
+		restore: restoredRestartDoesNotRunAgain,
 		edit: coveredIn("test/integration/patterns/restart_test.go",
 			"func TestDeletedJobRunsAgainOnlyAfterItsPod("),
 	},
@@ -234,6 +232,60 @@ var remoteRow = row{
 	},
 
 	malformed: malformedRemoteApps(),
+}
+
+// An Account is an account in the server of an Instance. The fake keeps it on the Instance's PVC.
+var insideRow = row{
+	name:    "inside",
+	sources: []string{"examples/patterns/account.go", "examples/patterns/instance.go"},
+	setUp: func(f *fixture, mgr ctrl.Manager) error {
+		instances := &patterns.InstanceReconciler{Client: mgr.GetClient()}
+		accounts := &patterns.AccountReconciler{
+			Client:  mgr.GetClient(),
+			Server:  fakeserver.Server{Cluster: f.live},
+			Timeout: harness.Timeout,
+		}
+		return errors.Join(instances.SetupWithManager(mgr), accounts.SetupWithManager(mgr))
+	},
+
+	prerequisites:  []string{`{kind: Instance, metadata: {name: db}, spec: {image: example.com/db}}`},
+	objectFromPage: "docs/inside.md",
+	children: []child{ // of the Instance
+		{kind: "PersistentVolumeClaim", prefix: "db-data", isRetained: true},
+		{kind: "Secret", prefix: "db-password", isRetained: true},
+	},
+	checkWorks:     func(f *fixture, name string) error { return checkHasAccount(f, name, true) },
+	checkCleanedUp: func(f *fixture, name string) error { return checkHasAccount(f, name, false) },
+
+	malformed: []string{
+		`{kind: Account, metadata: {name: bad-instance}, spec: {instance: missing}}`,
+	},
+	insteadOfUsual: testsBySituation{edit: expectEditsUndone("Account", "one", `{"status":null}`)},
+}
+
+// checkHasAccount checks whether an account is on the Instance's PVC. A missing PVC has none.
+func checkHasAccount(f *fixture, name string, want bool) error {
+	var pvc corev1.PersistentVolumeClaim
+	key := client.ObjectKey{Namespace: f.namespace, Name: "db-data"}
+	f.must(client.IgnoreNotFound(f.live.Get(f.Context(), key, &pvc)))
+
+	account, err := fakeserver.Stored(&pvc, name)
+	return errors.Join(err, checkEqual("the PVC has the account", account != nil, want))
+}
+
+// A restored Restart fails, and so replaces no pod a second time.
+func restoredRestartDoesNotRunAgain(f *fixture) {
+	f.deploy()
+
+	f.loseAndRestore()
+
+	f.eventually("the restored Restart has failed", func() error {
+		return f.checkReady(f.validObject("one"), "reason", "RestartFailed")
+	})
+	failure := fieldText(f.mustRead(f.validObject("one")), "status", "failure")
+	if !strings.Contains(failure, "was restored") {
+		f.Errorf("the failure is %q, want one that names the restore", failure)
+	}
 }
 
 // A restored token must be rotated when it is due, and stay available as the previous one.
