@@ -271,8 +271,8 @@ func TestRateLimiterPanics(t *testing.T) {
 
 var errTeapot = errors.New("teapot")
 
-// TestconflictPatience checks that repeated conflicts become an error.
-func TestconflictPatience(t *testing.T) {
+// TestConflictPatience checks that repeated conflicts become an error.
+func TestConflictPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startController(t, uniqueName("patience"), func(context.Context, reconcile.Request) (reconcile.Result, error) {
 			return reconcile.Result{}, conflict()
