@@ -28,9 +28,9 @@ func TestShortFormOfValues(t *testing.T) {
 	}{
 		"Secret":              {value: secret, want: key},
 		"pointer to a Secret": {value: &secret, want: key},
-		"SecretList":          {value: corev1.SecretList{Items: []corev1.Secret{secret}}, want: `{}`},
-		"slice of Secrets":    {value: []corev1.Secret{secret}, want: `{}`},
-		"slice of pointers":   {value: []*corev1.Secret{&secret, nil}, want: `{}`},
+		"SecretList":          {value: corev1.SecretList{Items: []corev1.Secret{secret}}, want: `{"withheld":"v1.SecretList","secrets":"ns/db"}`},
+		"slice of Secrets":    {value: []corev1.Secret{secret}, want: `{"withheld":"[]v1.Secret","secrets":"ns/db"}`},
+		"slice of pointers":   {value: []*corev1.Secret{&secret, nil}, want: `{"withheld":"[]*v1.Secret","secrets":"ns/db"}`},
 		"reference":           {value: &corev1.ObjectReference{Namespace: "ns", Name: "db"}, want: key},
 		"nil reference":       {value: (*corev1.ObjectReference)(nil), want: `{"nil":"*v1.ObjectReference"}`},
 		"Status":              {value: &metav1.Status{Message: "too old"}, want: `{"message":"too old"}`},
