@@ -121,8 +121,8 @@ func checkWrites[T client.Object](
 	}
 }
 
-// An Update of a cached object erases what the transform has hidden. A patch keeps it, unless it
-// removes the last visible key of a map, and thus the whole map.
+// An Update of a cached object erases what the transform has hidden. A patch keeps it, even if it
+// removes the last visible annotation.
 func TestWritesOfMapsThatATransformHasChanged(t *testing.T) {
 	original := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"hidden": "1", "shown": "1"}},
@@ -141,11 +141,10 @@ func TestWritesOfMapsThatATransformHasChanged(t *testing.T) {
 
 	// The labels, annotations and data on the server.
 	const (
-		labelled  = "map[seen:yes] map[hidden:1 shown:1] map[large:1]"
-		erased    = "map[seen:yes] map[shown:1] map[]"
-		added     = "map[] map[hidden:1 new:1 shown:1] map[large:1 new:1]"
-		removed   = "map[] map[hidden:1] map[large:1]"
-		mapIsGone = "map[] map[] map[large:1]"
+		labelled = "map[seen:yes] map[hidden:1 shown:1] map[large:1]"
+		erased   = "map[seen:yes] map[shown:1] map[]"
+		added    = "map[] map[hidden:1 new:1 shown:1] map[large:1 new:1]"
+		removed  = "map[] map[hidden:1] map[large:1]"
 	)
 	checkWrites(t, original, &corev1.ConfigMap{}, describe, []transformCase[*corev1.ConfigMap]{
 		{
@@ -187,21 +186,21 @@ func TestWritesOfMapsThatATransformHasChanged(t *testing.T) {
 			name:           "the last shown key by MergeFrom",
 			change:         removeShown,
 			write:          byMerge,
-			wantFromCache:  mapIsGone,
+			wantFromCache:  removed,
 			wantFromServer: removed,
 		},
 		{
 			name:           "the last shown key with a lock",
 			change:         removeShown,
 			write:          byLockedMerge,
-			wantFromCache:  mapIsGone,
+			wantFromCache:  removed,
 			wantFromServer: removed,
 		},
 		{
 			name:           "the last shown key by StrategicMergeFrom",
 			change:         removeShown,
 			write:          byStrategic,
-			wantFromCache:  mapIsGone,
+			wantFromCache:  removed,
 			wantFromServer: removed,
 		},
 	})
