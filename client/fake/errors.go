@@ -14,10 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// ConflictText ends the error for a write with an old resourceVersion. It is the text of the API server, or that of
-// controller-runtime's fake client in a program that imports this package by controller-runtime's path. Tests compare
-// both. Assign it only before any client is used.
-var ConflictText = "the object has been modified; please apply your changes to the latest version and try again"
+// conflictText ends the error for a write with an old resourceVersion. It is the text of
+// controller-runtime's fake client rather than the server's, because tests compare it.
+const conflictText = "object was modified"
 
 const versionOnCreate = "resourceVersion can not be set for Create requests"
 

@@ -27,5 +27,7 @@ var Differences = []Difference{
 	{"patch/*/JSON, remove what is not there", "error.message", "as above"},
 	{"patch/*/JSON, unknown operation", "error.message", "as above"},
 	{"apply/*/no owner", "error.message", "Wherry's real client adds a hint to the server's message"},
+	{"*/*", "object was modified", "tests compare a conflict with the text of controller-runtime's fake"},
+	{"*/*/*", "object was modified", "as above"},
 	{"list/field without index", "error.", "the fake behaves like a cached client, which returns this error for a missing index"},
 }
