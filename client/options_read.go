@@ -151,7 +151,7 @@ func (o *ListOptions) selectsNothing() bool {
 			return true
 		}
 	}
-	return o.FieldSelector != nil && o.FieldSelector.String() == "" && !o.FieldSelector.Empty()
+	return o.FieldSelector != nil && selectsNoFields(o.FieldSelector)
 }
 
 // SkipUnreadable makes a cached List leave out the objects for which it would fail with cache.ErrUnreadable. They exist, so do
