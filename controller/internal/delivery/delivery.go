@@ -24,6 +24,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/controller/history"
 	"github.com/wherry-dev/wherry/internal/controller/recovery"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/reads"
 )
 
 // Delivery is the event handler that a source adds to an informer. It passes
@@ -52,7 +53,7 @@ func New[object any, request comparable](
 	predicates []predicate.TypedPredicate[object],
 	queue workqueue.TypedRateLimitingInterface[request],
 ) *Delivery[object, request] {
-	d := &Delivery[object, request]{ctx: ctx, source: source, handler: h, predicates: predicates, queue: queue, faults: recovery.FromContext(ctx)}
+	d := &Delivery[object, request]{ctx: reads.ForHandler(ctx), source: source, handler: h, predicates: predicates, queue: queue, faults: recovery.FromContext(ctx)}
 	if causal, ok := queue.(priorityqueue.Causal[request]); ok {
 		d.traced = priorityqueue.Trace(causal, false)
 		d.queue = d.traced
