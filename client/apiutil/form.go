@@ -21,14 +21,11 @@ const (
 	Unstructured
 	// Metadata is metav1.PartialObjectMetadata or its list. It contains its kind and object metadata only.
 	Metadata
-
-	// Forms is the number of forms, for arrays with one entry per form.
-	Forms = iota
 )
 
 // String returns the form's name in lower case.
 func (f Form) String() string {
-	return [Forms]string{"typed", "unstructured", "metadata"}[f]
+	return [...]string{"typed", "unstructured", "metadata"}[f]
 }
 
 // FormOf returns the form of an object or list. Anything that is neither unstructured nor metadata is Typed,

@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/tools/reference"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/impersonation"
 )
 
 const (
@@ -72,11 +73,15 @@ func New(config *rest.Config, options Options) (*Recorders, error) {
 		r.scheme = apiutil.DefaultScheme()
 	}
 	r.host, _ = os.Hostname() // events are valid without it
-	core, err := newEndpoint(config, options.HTTPClient, "/api", corev1.SchemeGroupVersion, &corev1.Event{})
+	httpClient, err := impersonation.Client(config, options.HTTPClient)
 	if err != nil {
 		return nil, fmt.Errorf("create event recorders: %w", err)
 	}
-	events, err := newEndpoint(config, options.HTTPClient, "/apis", eventsv1.SchemeGroupVersion, &eventsv1.Event{})
+	core, err := newEndpoint(config, httpClient, "/api", corev1.SchemeGroupVersion, &corev1.Event{})
+	if err != nil {
+		return nil, fmt.Errorf("create event recorders: %w", err)
+	}
+	events, err := newEndpoint(config, httpClient, "/apis", eventsv1.SchemeGroupVersion, &eventsv1.Event{})
 	if err != nil {
 		return nil, fmt.Errorf("create event recorders: %w", err)
 	}
