@@ -27,11 +27,13 @@ func placeOfPanic() (place string, panicked bool) {
 
 	// Match on file paths, because an inlined closure is named after its caller's package.
 	frame, more := frames.Next()
-	controllerDir := path.Dir(path.Dir(frame.File)) + "/"
+	internalDir := path.Dir(path.Dir(frame.File)) + "/"
+	publicDir := path.Join(internalDir, "../../controller") + "/"
 
 	for more {
 		frame, more = frames.Next()
-		isOurs := strings.HasPrefix(frame.File, controllerDir) && !strings.HasSuffix(frame.File, "_test.go")
+		inLayer := strings.HasPrefix(frame.File, internalDir) || strings.HasPrefix(frame.File, publicDir)
+		isOurs := inLayer && !strings.HasSuffix(frame.File, "_test.go")
 		switch {
 		case !panicked:
 			panicked = frame.Function == "runtime.gopanic"
