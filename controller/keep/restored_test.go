@@ -64,14 +64,14 @@ func TestTakenNamePrintsTheLabelsOfARestoredChild(t *testing.T) {
 }
 
 // The label hands an object over to the owner, so it is not offered for an object that the owner
-// would delete, or for one that belongs to somebody else.
+// would delete.
 func TestTakenNamePrintsNoLabelForOtherObjects(t *testing.T) {
 	pvc := newPVC("default", "data", "1Gi")
 	ofAnotherOwner := pvc.DeepCopy()
 	ofAnotherOwner.Labels = map[string]string{ownerLabel: "other"}
 	tests := map[string]struct{ existing, child client.Object }{
 		"not retained":  {existing: pvc, child: clone(pvc)},
-		"another owner": {existing: ofAnotherOwner, child: keep.With(clone(pvc), keep.Retain)},
+		"another owner": {existing: ofAnotherOwner, child: clone(pvc)},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -120,21 +120,24 @@ func TestRetainNeedsNoCache(t *testing.T) {
 }
 
 func TestFailureToRetainIsReportedOnlyIfItMatters(t *testing.T) {
-	// A retry would not fix these failures, so they must not hide the wait for an earlier stage.
-	for request, serverErr := range map[string]error{
-		"live get ConfigMap home": &meta.NoKindMatchError{},
-		"patch ConfigMap home":    errDenied,
+	// A missing kind leaves nothing unprotected, so it must not hide the wait for an earlier stage.
+	for request, test := range map[string]struct {
+		serverErr  error
+		wantReason string
+	}{
+		"live get ConfigMap home": {&meta.NoKindMatchError{}, "ChildNotReady"},
+		"patch ConfigMap home":    {errDenied, "Refused"},
 	} {
 		t.Run("a stage waits after the "+request, func(t *testing.T) {
 			f := newFixture(t)
 			f.mustApply(configMap("home"))
-			f.failRequest(request, serverErr)
+			f.failRequest(request, test.serverErr)
 			firstStage := []client.Object{keep.With(configMap("first"), keep.ReadyWhen("Never"))}
 			secondStage := []client.Object{retained(configMap("home"))}
 
 			err := f.set.ApplyStages(f.ctx, f, f.site, firstStage, secondStage)
 
-			wantReason(t, err, "ChildNotReady")
+			wantReason(t, err, test.wantReason)
 		})
 	}
 	t.Run("the apply makes up for it", func(t *testing.T) {

@@ -20,6 +20,9 @@ import (
 // This file builds errors about a child. keep.Status translates them into the owner's conditions: a
 // conflict leaves the conditions unchanged, while a Stalled error asks a person to intervene.
 
+// errSkipped ends the apply of a child that the guard holds back. The guard reports the cause.
+var errSkipped = errors.New("the child is held back")
+
 // failure prefixes err with the child's kind and name. It also redacts the values of a Secret,
 // because the error ends up in the owner's status, in events and in the log, whose readers may have
 // no access to Secrets.

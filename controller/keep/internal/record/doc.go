@@ -1,0 +1,23 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package record remembers which protected children an owner has had, and decides what may be done
+// when one of them is missing. A protected child is a PVC or a generated Secret that has the Retain
+// rule, but not Recreate. The package sends no requests.
+//
+// No single place survives everything that people do, so the record is stored in three:
+//
+//   - An annotation of the owner survives a restore by Velero, which drops the status.
+//   - A condition of the owner survives kubectl replace, and needs no right to patch the owner.
+//   - An annotation on each protected child, called its mark, survives the owner's recreation.
+//
+// # The format
+//
+// All three places hold one word for each set of children, separated by spaces:
+//
+//	NAME.SET.UID=CHILD.INSTANCE,CHILD.INSTANCE?
+//
+// Each part is a short hash: of the owner's kind and name, the FieldOwner, the owner's UID, the
+// child's owner label, and the child's UID. A question mark means that the owner has only inherited
+// the entry. The format is stored in clusters, so it must never change.
+package record

@@ -1,0 +1,99 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package record
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
+)
+
+// These names are stored in clusters, so they must never change.
+const (
+	// Annotation holds the record on an owner, and the mark on a child.
+	Annotation = "wherry.dev/data"
+
+	// GiveUpAnnotation is set on an owner by a person who accepts the loss of some children.
+	GiveUpAnnotation = "wherry.dev/give-up"
+
+	// ConditionType is the condition whose message holds the record.
+	ConditionType = "HasData"
+)
+
+const inheritedSuffix = "?"
+
+// An entry says that the owner has had a child.
+type entry struct {
+	child string
+
+	// instance tells one object with the child's name from the next, and thus one loss from the next.
+	instance string
+
+	// proven is true if this very owner has held the child or seen it missing. An entry that came
+	// with a copied annotation is not proven, because the object with that name may be a stranger's.
+	proven bool
+}
+
+// A key identifies the word for one set of one owner.
+type key struct{ name, set, uid string }
+
+func keyOf(owner *ownership.Owner, fieldOwner string) key {
+	return key{
+		name: shortHash(owner.Kind.String() + "/" + owner.Key.Name),
+		set:  shortHash(fieldOwner),
+		uid:  shortHash(string(owner.Object.GetUID())),
+	}
+}
+
+func shortHash(text string) string { return ownership.Hash([]byte(text))[:6] }
+
+func (k key) namePrefix() string { return k.name + "." }
+func (k key) setPrefix() string  { return k.namePrefix() + k.set + "." }
+
+// read returns the entries of k's set in text. It ignores whatever it does not understand.
+func (k key) read(text string) (entries []entry) {
+	for word := range strings.FieldsSeq(text) {
+		rest, isOfSet := strings.CutPrefix(word, k.setPrefix())
+		if !isOfSet {
+			continue
+		}
+
+		uid, list, _ := strings.Cut(rest, "=")
+		for item := range strings.SplitSeq(list, ",") {
+			item, isInherited := strings.CutSuffix(item, inheritedSuffix)
+			if child, instance, isValid := strings.Cut(item, "."); isValid {
+				entries = append(entries, entry{child: child, instance: instance, proven: uid == k.uid && !isInherited})
+			}
+		}
+	}
+	return entries
+}
+
+// write returns text with the given entries for k's set. It preserves the owner's other sets, and
+// drops what was copied from an owner with another name.
+func (k key) write(text string, entries []entry) string {
+	words := slices.DeleteFunc(strings.Fields(text), func(word string) bool {
+		return !strings.HasPrefix(word, k.namePrefix()) || strings.HasPrefix(word, k.setPrefix())
+	})
+
+	items := make([]string, len(entries))
+	for i, e := range entries {
+		items[i] = e.child + "." + e.instance
+		if !e.proven {
+			items[i] += inheritedSuffix
+		}
+	}
+	if len(items) > 0 {
+		words = append(words, k.setPrefix()+k.uid+"="+strings.Join(items, ","))
+	}
+
+	slices.Sort(words)
+	return strings.Join(words, " ")
+}
+
+// isOfAnotherOwner reports whether mark was written for an owner with another name.
+func (k key) isOfAnotherOwner(mark string) bool {
+	return mark != "" && !strings.HasPrefix(mark, k.namePrefix())
+}
