@@ -68,8 +68,8 @@ VERSION only if you have set GOPRIVATE, and git fetches that path from your own 
 "From a private git host" in docs/projects.md in Wherry's repository.
 
 The command updates go.mod, go.sum, vendor and the go line of go.work, but not your code.
-It also upgrades any other workspace modules that use Wherry. If the update fails, nothing
-is changed.
+It also upgrades any other workspace modules that use Wherry. If the update fails, or if the
+Makefile runs a command that the new version lacks, nothing is changed.
 
 With --scaffold, the command then uses git to merge changes to the scaffold into the
 Makefile, the Dockerfile, cmd/main.go, config and the test setup. It leaves your types,

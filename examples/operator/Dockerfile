@@ -1,4 +1,4 @@
-# make image and the release workflow ignore this file. If you change it, build with
+# make image and the release workflow do not use this file, and stop if you change it. Then build with
 # make docker-buildx instead, also in .github/workflows/release.yml.
 
 # Go compiles for every architecture on the builder's own, so nothing is emulated.

@@ -22,7 +22,7 @@ func TestNeighbours(t *testing.T) {
 
 	term := newTerminal(t)
 	term.runAndKeepState(t, `go -C wherry/cmd/wherry install
-"$GOBIN/wherry" new backup --module github.com/you/backup --group storage.acme.io --kind Backup
+"$GOBIN/wherry" new backup --module github.com/you/backup --group storage.acme.io --kind Backup --webhooks=true
 cd backup
 `)
 	server := lastLine(term.mustRun(t, "go run github.com/wherry-dev/wherry/test/envtest/build"))

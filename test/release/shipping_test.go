@@ -62,7 +62,7 @@ func TestShipping(t *testing.T) {
 func makeReleases(t *testing.T, term *terminal) {
 	term.runAndKeepState(t, `go -C wherry/cmd/wherry install
 export PATH="$GOBIN:$PATH"
-wherry new backup --module github.com/you/backup --group storage.acme.io --kind Backup
+wherry new backup --module github.com/you/backup --group storage.acme.io --kind Backup --webhooks=true
 cd backup
 wherry add kind Restore
 `)

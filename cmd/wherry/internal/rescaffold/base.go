@@ -43,10 +43,6 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
-// oldestMergeable is the oldest release whose scaffold this command merges. Older scaffolds need
-// special cases, which Wherry 0.23.0 has.
-const oldestMergeable = "0.17.0"
-
 const viaOlderCommand = "first merge with Wherry 0.23.0: see docs/upgrading.md#from-a-release-before-0170 in Wherry"
 
 var errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control.\n" +
@@ -67,7 +63,7 @@ func (m *Merge) readRecord() (scaffold.Record, error) {
 	case semver.Compare(release, "v"+origin.Number) > 0:
 		return record, fmt.Errorf("the project's scaffold is from Wherry %s, "+
 			"and merging the one from Wherry %s would undo fixes: install a newer command", record.Release, origin.Number)
-	case semver.Compare(release, "v"+oldestMergeable) < 0:
+	case record.IsTooOldToMerge():
 		return record, fmt.Errorf("the project's scaffold is from Wherry %s, so %s", record.Release, viaOlderCommand)
 	case semver.Compare(release, "v0.23.0") <= 0 && record.Base.HasFlowStyle():
 		// That merge may have withheld changes on purpose, which must not be reported as missing.
@@ -76,25 +72,9 @@ func (m *Merge) readRecord() (scaffold.Record, error) {
 	return record, nil
 }
 
-// resumeLastMerge returns the old scaffold to merge from, which is normally record.Base. However,
-// if the user discarded the last merge entirely, it returns the scaffold before that, so that the
-// same changes are offered again. If the project lacks only some of the last merge's changes,
-// resumeLastMerge adds those to m.missed, to be shown to the user.
-func (m *Merge) resumeLastMerge(record scaffold.Record) scaffold.Base {
-	missed, discarded := m.reviewLastMerge(record)
-	if discarded {
-		m.advice = append(m.advice, "None of the changes from the last merge were found in the project, so they are being merged again.\n"+
-			"If you declined them on purpose, restore the files, and leave out --scaffold until the next release.")
-		return record.Previous
-	}
-
-	maps.Copy(m.missed, missed)
-	return record.Base
-}
-
-// updateRecord makes m.fresh the base of the next merge, if it differs from the base in old.
-func (m *Merge) updateRecord(old scaffold.Record) {
-	if !maps.EqualFunc(old.Base, m.fresh, bytes.Equal) {
+// updateRecord makes m.fresh the base of the next merge, if it differs from m.base.
+func (m *Merge) updateRecord() {
+	if !maps.EqualFunc(m.base, m.fresh, bytes.Equal) {
 		scaffold.Record{Base: m.fresh, Previous: m.base}.Write(m.project.Files)
 	}
 }

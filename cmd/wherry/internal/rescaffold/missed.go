@@ -32,20 +32,14 @@ func (m *Merge) miss(name string, before, after []byte) {
 	m.missed[name] = missedChange{before, after}
 }
 
-// reviewLastMerge checks how much of the previous merge made it into the project. It returns the
-// missing changes by file name, and reports whether the whole merge was discarded. If only parts
-// are missing, the user has probably declined them.
-//
-// The check is needed because record, which the previous merge wrote, can outlive the rest of that
-// merge, for example if git ignores it or the user commits it alone.
-func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]missedChange, discarded bool) {
+// reviewLastMerge adds the changes of the previous merge that the project lacks to m.missed. The
+// user has probably declined them, so they are shown but not merged again.
+func (m *Merge) reviewLastMerge(record scaffold.Record) {
 	if len(record.Previous) == 0 {
-		return nil, false
+		return
 	}
 
 	offered := withholdChanges(record.Previous, record.Base)
-	missed = map[string]missedChange{}
-	accepted, declined := 0, 0
 	for _, name := range offered.base.Names() {
 		before, after := offered.base[name], offered.fresh[name]
 		if after == nil || bytes.Equal(before, after) {
@@ -53,44 +47,22 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (missed map[string]misse
 		}
 
 		own, err := m.project.Files.Read(name)
-		if err != nil { // a deleted file counts as neither accepted nor declined
-			missed[name] = missedChange{before, after}
+		if err != nil || isMostlyAbsent(before, after, own) {
+			m.miss(name, before, after)
 			continue
-		}
-
-		switch presenceOf(before, after, own) {
-		case mostlyAbsent:
-			declined++
-			missed[name] = missedChange{before, after}
-			continue
-		case mostlyPresent:
-			accepted++
 		}
 
 		// Individual lines can still be missing, for example if the user kept their side of a conflict.
 		if presentText := withoutMissingLines(before, after, own); !bytes.Equal(presentText, after) {
-			missed[name] = missedChange{presentText, after}
+			m.miss(name, presentText, after)
 		}
 	}
-
-	// Treat a single declined file as deliberate. Otherwise, the user could never decline a merge that
-	// changes only one file.
-	return missed, accepted == 0 && declined > 1
 }
 
-// A presence describes how much of a scaffold change the user's file contains.
-type presence int
-
-const (
-	undecided presence = iota // as many lines speak for the change as against it
-	mostlyPresent
-	mostlyAbsent
-)
-
-// presenceOf estimates whether own, the user's file, contains the change from before to after. Each
+// isMostlyAbsent estimates whether own, the user's file, lacks the change from before to after. Each
 // added line counts in favor if own has it, and against if not. A removed line that own still has
 // also counts against. The majority decides.
-func presenceOf(before, after, own []byte) presence {
+func isMostlyAbsent(before, after, own []byte) bool {
 	linesFor, linesAgainst := 0, 0
 	inBefore, inAfter, inOwn := linesOf(before), linesOf(after), linesOf(own)
 	for line := range inAfter {
@@ -112,19 +84,12 @@ func presenceOf(before, after, own []byte) presence {
 		}
 	}
 
-	switch {
-	case linesFor > linesAgainst:
-		return mostlyPresent
-	case linesFor < linesAgainst:
-		return mostlyAbsent
-	default:
-		return undecided
-	}
+	return linesFor < linesAgainst
 }
 
 // isUnrelated reports whether own, the user's file, merely shares its name with the scaffold's
 // file, whose content is text. It assumes so if most lines of text are missing from own.
-func isUnrelated(own, text []byte) bool { return presenceOf(nil, text, own) == mostlyAbsent }
+func isUnrelated(own, text []byte) bool { return isMostlyAbsent(nil, text, own) }
 
 // withoutMissingLines returns after, minus the added lines that are missing from own.
 func withoutMissingLines(before, after, own []byte) (presentText []byte) {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/mod/semver"
 	"golang.org/x/tools/txtar"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
@@ -48,6 +49,9 @@ type Record struct {
 	// the last merge offered.
 	Previous Base
 }
+
+// IsTooOldToMerge reports whether a merge from r needs the special cases that only Wherry 0.23.0 has.
+func (r Record) IsTooOldToMerge() bool { return semver.Compare("v"+r.Release, "v0.17.0") < 0 }
 
 // ReadRecord returns the Record of a project. If it has none, the error is fs.ErrNotExist.
 func ReadRecord(files *draft.Draft) (Record, error) {

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/yamlstream"
+	"github.com/wherry-dev/wherry/internal/yamlstream"
 )
 
 // CRDKind is the kind of a CRD.

@@ -158,16 +158,17 @@ restricted() {
 	run deploy
 	kubectl create clusterrole restricted --verb=delete --resource=namespaces
 	kubectl create clusterrolebinding restricted --clusterrole=restricted --user=restricted
-	tool='NAMESPACE_TOOL=sh -c '\''go run -mod=readonly github.com/wherry-dev/wherry/test/operatortest/namespaces "$$@" $${3:+--as=restricted}'\'' -'
-	undeploy "$tool"
+	echo "$only_for_namespaces"' exec kubectl --as=restricted "$@"' >"$work/kubectl"
+	with_kubectl "sh $work/kubectl"
+	undeploy -f "$work/Makefile"
 	stays 'it cannot be read'
-	refused 'To deploy without reading it' make -o generate deploy CONFIG=$overlay "$tool"
+	refused 'To deploy without reading it' make -o generate deploy CONFIG=$overlay -f "$work/Makefile"
 	refused NotFound kubectl get crd backups.storage.acme.io
 
 	kubectl -n "$namespace" create role reader --verb=get --resource=namespaces
 	kubectl -n "$namespace" create rolebinding reader --role=reader --user=restricted
 	retry kubectl --as=restricted get namespace "$namespace"
-	undeploy "$tool"
+	undeploy -f "$work/Makefile"
 	stays 'its objects cannot be listed'
 }
 
@@ -281,15 +282,19 @@ annotated() {
 	undeploy
 }
 
-# Writes a copy of the Makefile that gives the namespaces command another kubectl.
+# Writes a copy of the Makefile that deploys and undeploys with another kubectl.
 with_kubectl() { sed "s|backup kubectl|backup $1|" Makefile >"$work/Makefile"; }
+
+# A script that begins with this leaves the calls for other objects than namespaces to the real kubectl.
+only_for_namespaces='case $* in *--force-conflicts* | *--all-namespaces* | "get --ignore-not-found"* | "delete --ignore-not-found"*)
+	exec kubectl "$@" ;; esac;'
 
 # The deployer's role has resourceNames, and a notice comes before each output of kubectl.
 named() {
 	kubectl create clusterrole named --verb=get,create,patch --resource=namespaces --resource-name="$namespace"
 	kubectl create clusterrolebinding named --clusterrole=named --user=named
 	retry kubectl --as=named get namespace "$namespace" --ignore-not-found
-	echo 'echo Logged in. >&2; exec kubectl --as=named "$@"' >"$work/kubectl"
+	echo "$only_for_namespaces"' echo Logged in. >&2; exec kubectl --as=named "$@"' >"$work/kubectl"
 	with_kubectl "sh $work/kubectl"
 
 	overlay 'labels: {tier: one, mesh: "on"}'
@@ -348,14 +353,16 @@ prefixed() {
 	gone
 }
 
-# Go has no modules, and cannot download them.
+# Go has no modules, and cannot download them. Only a vendored project can then be undeployed.
 offline() {
 	overlay
 	run deploy
+	refused GOPROXY=off make undeploy CONFIG=$overlay GOPROXY=off GOMODCACHE="$work/modules"
+	kubectl -n "$namespace" get deployment/backup-controller-manager crd/backups.storage.acme.io
+
+	go mod vendor
+	trap 'rm -rf vendor' EXIT
 	undeploy GOPROXY=off GOMODCACHE="$work/modules"
-	said 'because Go cannot build'
-	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
-	undeploy
 	gone
 }
 
@@ -369,7 +376,7 @@ printed() {
 	overlay 'labels: {tier: two, empty: "", team: ours, same: a}, annotations: {note: "two\nlines", new: a}'
 
 	# This kubectl notes its commands, and fails to patch until the file allowed exists.
-	echo "echo \$1 >>'$work/commands'; test \$1 != patch -o -e '$work/allowed' && exec kubectl \"\$@\"" >"$work/kubectl"
+	echo "$only_for_namespaces echo \$1 >>'$work/commands'; test \$1 != patch -o -e '$work/allowed' && exec kubectl \"\$@\"" >"$work/kubectl"
 	with_kubectl "sh $work/kubectl"
 	if make -o generate deploy -f "$work/Makefile" CONFIG=$overlay >"$work/said" 2>&1; then exit 1; fi
 	said 'kubectl patch: exit status 1'

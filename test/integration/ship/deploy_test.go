@@ -1,0 +1,160 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package ship_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// A deploy takes away the access that the manifests no longer give, and gives it back only on request.
+func TestRestrictAndWiden(t *testing.T) {
+	f := newFixture(t)
+	f.send("create", namespace("a"), namespace("b"))
+	f.mustMake("deploy", forAllNamespaces("home"))
+	f.mayReadSecrets("home", "default", "yes")
+
+	f.mustMake("deploy CONFIG=config/namespaces", forNamespaces("home", "a", "b"))
+	f.wantBindings("after the restriction", "a b")
+	f.mayReadSecrets("home", "default", "no")
+
+	// The Makefile's own CONFIG may restrict further.
+	f.mustMake("deploy", forNamespaces("home", "a"))
+	f.mayReadSecrets("home", "b", "no")
+	f.mayReadSecrets("home", "a", "yes")
+
+	_, err := f.make("deploy", forAllNamespaces("home"))
+	wantErrorWith(t, err, "installed only for a,", "CONFIG=config/default", "Nothing was changed")
+	f.wantBindings("after a deploy without CONFIG", "a")
+
+	f.mustMake("deploy CONFIG=config/default", forAllNamespaces("home"))
+	f.wantBindings("after a deploy with CONFIG", "*")
+
+	// A leftover RoleBinding beside the ClusterRoleBinding is no restriction.
+	f.send("apply --server-side", binding("b", "home"))
+	f.mustMake("deploy", forAllNamespaces("home"))
+	f.wantBindings("after a deploy over a leftover", "*")
+}
+
+// Bindings of the same name stay if a person or another tool made them, or if others need them.
+func TestDeployKeepsOthersBindings(t *testing.T) {
+	f := newFixture(t)
+	f.send("create", namespace("a"), namespace("helm"), namespace("person"), namespace("shared"), namespace("twin"))
+	f.send("apply --server-side --field-manager=helm", binding("helm", "home"))
+	f.send("apply", binding("person", "home"))
+	f.send("apply --server-side", binding("shared", "home", "other"), binding("twin", "other"))
+	const all = "a helm person shared twin"
+
+	out := f.mustMake("deploy", forNamespaces("home", "a"))
+
+	f.wantBindings("after the deploy", all)
+	expect.Contains(t, "output", out, "keeps its access to the namespace person")
+	wantMention(t, out, "twin", false)
+
+	// Somebody else's ClusterRoleBinding undoes the restriction, which must not look like a success.
+	f.send("create", binding("", "home"))
+	_, err := f.make("deploy", forNamespaces("home", "a"))
+	wantErrorWith(t, err, "the operator is deployed, but", "kubectl delete clusterrolebinding "+bindingName)
+	f.wantBindings("after the failure", "* "+all)
+
+	f.mustMake("undeploy", forNamespaces("home", "a"))
+	f.wantBindings("after make undeploy", "* helm person shared twin")
+}
+
+// kubectl puts a RoleBinding without a namespace into that of its context. It is not stale there.
+func TestDeployKeepsABindingWithoutNamespace(t *testing.T) {
+	f := newFixture(t)
+	manifests := strings.ReplaceAll(forNamespaces("home", "default"), `, namespace: "default"`, "")
+
+	f.mustMake("deploy", manifests)
+	f.mustMake("deploy", manifests)
+
+	f.wantBindings("after the second deploy", "default")
+}
+
+// A deployer with few rights can still deploy, and learns what is left to do.
+func TestLimitedDeployer(t *testing.T) {
+	f := newFixture(t)
+	f.mustMake("deploy", forAllNamespaces("home"))
+	f.send("create", namespace("a"))
+	grant := func(name, rule, probe string) {
+		f.kubectl("create clusterrole " + name + " " + rule)
+		f.kubectl("create clusterrolebinding " + name + " --user=ci --clusterrole=" + name)
+		harness.Eventually(t, "the role "+name+" is in force", func() error {
+			_, err := f.tryKubectl("auth can-i --as=ci " + probe)
+			return err
+		})
+	}
+
+	// Without the verb bind, a dry run rejects the binding of a role that does not exist yet.
+	grant("apply", "--verb=get,create,patch --resource=namespaces,serviceaccounts,secrets,roles,rolebindings", "get secrets")
+	out, err := f.deployAs("ci", forNamespaces("home", "a"))
+	harness.Must(t, err)
+	expect.Contains(t, "output", out, "note: you may not list clusterrolebindings")
+	f.wantBindings("without the right to list", "* a")
+
+	grant("list", "--verb=list --resource=clusterrolebindings", "list clusterrolebindings")
+	_, err = f.deployAs("ci", forNamespaces("home", "a"))
+	wantErrorWith(t, err, "Forbidden", "until you run:\n  kubectl --as=ci delete clusterrolebinding "+bindingName)
+	f.wantBindings("without the right to delete", "* a")
+}
+
+// An operator in another namespace keeps its permissions for as long as its account exists.
+func TestSecondNamespace(t *testing.T) {
+	f := newFixture(t)
+	f.mustMake("deploy", forAllNamespaces("first"))
+
+	for _, target := range []string{"deploy", "undeploy"} {
+		_, err := f.make(target+" CONFIG=config/second", forAllNamespaces("second"))
+		wantErrorWith(t, err, "operator in the namespace first", "kubectl delete clusterrolebinding "+bindingName, "Nothing was changed")
+	}
+	f.mayReadSecrets("first", "default", "yes")
+	expect.Equal(t, "the second namespace", f.kubectl("get namespace second --ignore-not-found"), "")
+
+	// A CI job deletes its namespace, which leaves the binding behind.
+	f.kubectl("delete serviceaccount manager --namespace=first")
+	f.mustMake("deploy", forAllNamespaces("second"))
+	f.mayReadSecrets("second", "default", "yes")
+
+	// The advice for a move works.
+	f.kubectl("delete clusterrolebinding " + bindingName)
+	f.mustMake("deploy", forAllNamespaces("third"))
+}
+
+// Two operators for different namespaces leave each other alone, but may not share a namespace.
+func TestTwoRestrictedOperators(t *testing.T) {
+	f := newFixture(t)
+	f.send("create", namespace("a"), namespace("b"))
+
+	f.mustMake("deploy", forNamespaces("first", "a"))
+	f.mustMake("deploy", forNamespaces("second", "b"))
+	f.wantBindings("of both", "a b")
+
+	_, err := f.make("deploy", forNamespaces("second", "a", "b"))
+	wantErrorWith(t, err, "kubectl delete rolebinding "+bindingName+" --namespace a")
+}
+
+// The dry run cannot judge what needs a new namespace, but any other rejection stops the deploy.
+func TestRejectedObjectChangesNothing(t *testing.T) {
+	f := newFixture(t)
+	configMap := func(metadata string) string { return "apiVersion: v1\nkind: ConfigMap\nmetadata: {" + metadata + "}" }
+
+	for name, tc := range map[string]struct{ manifest, wantErr string }{
+		"invalid object":    {configMap("name: Invalid, namespace: default"), "is invalid"},
+		"missing namespace": {configMap("name: a, namespace: missing"), `"missing" not found`},
+		"unknown kind":      {custom("Unknown", "v1", "name: a, namespace: default"), "no matches for kind"},
+		"no cert-manager":   {"apiVersion: cert-manager.io/v1\nkind: ClusterIssuer\nmetadata: {name: a}", "needs cert-manager"},
+	} {
+		_, err := f.make("deploy", forAllNamespaces("home"), tc.manifest)
+
+		expect.Contains(t, name, fmt.Sprint(err), tc.wantErr)
+		expect.Equal(t, name+": created", f.kubectl("get namespace/home clusterrole/manager-role --ignore-not-found"), "")
+	}
+}

@@ -1,0 +1,115 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package ship_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+var (
+	backups = definition("Backup", "Namespaced", "v1")
+	vaults  = definition("Vault", "Cluster", "v1")
+)
+
+// make undeploy deletes no custom resource. Its advice leads to a complete removal.
+func TestUndeployKeepsObjects(t *testing.T) {
+	f := newFixture(t)
+	manifests := documents(forAllNamespaces("home"), backups, vaults, definition("Unused", "Cluster", "v1"))
+	f.mustMake("deploy", manifests)
+	f.awaitCRDs()
+	f.send("create", custom("Backup", "v1", "name: nightly, namespace: default"), custom("Vault", "v1", "name: main"))
+	const everything = "get crd,backups,vaults,clusterroles,serviceaccounts --all-namespaces --output=name"
+	before := f.kubectl(everything)
+
+	_, err := f.make("undeploy", manifests)
+
+	wantErrorWith(t, err, "backups.acme.io has default/nightly", "vaults.acme.io has main", "make uninstall", "Nothing was changed")
+	expect.Equal(t, "objects", f.kubectl(everything), before)
+
+	writeFile(t, filepath.Join(f.dir, "config/crd/bases/all.yaml"), documents(backups, vaults))
+	f.mustMake("uninstall")
+	for range 2 {
+		f.mustMake("undeploy", manifests)
+	}
+	expect.Equal(t, "CRDs", f.kubectl("get crd --output=name"), "")
+	f.wantBindings("after make undeploy", "")
+}
+
+// The manifests' own objects do not count, but their namesakes in other namespaces do.
+func TestUndeployDeletesItsOwnObjects(t *testing.T) {
+	f := newFixture(t)
+	f.send("apply --server-side", backups, vaults)
+	f.awaitCRDs()
+
+	// kustomize gives a namespace even to the cluster-scoped Vault.
+	const settings = "name: settings, namespace: home"
+	manifests := documents(forAllNamespaces("home"), backups, vaults, custom("Backup", "v1", settings), custom("Vault", "v1", settings))
+	f.mustMake("deploy", manifests)
+	namesake := custom("Backup", "v1", "name: settings, namespace: default")
+	f.send("create", namesake)
+
+	_, err := f.make("undeploy", manifests)
+	wantErrorWith(t, err, "backups.acme.io has default/settings\n")
+
+	f.send("delete", namesake)
+	for range 2 {
+		f.mustMake("undeploy", manifests)
+	}
+	expect.Equal(t, "CRDs", f.kubectl("get crd --output=name"), "")
+}
+
+// An object that is being deleted does not count. The operator stays until it has released it.
+func TestUndeployWaitsForTerminatingObjects(t *testing.T) {
+	f := newFixture(t)
+	manifests := documents(forAllNamespaces("home"), backups)
+	f.mustMake("deploy", manifests)
+	f.awaitCRDs()
+	f.send("create", custom("Backup", "v1", "name: held, namespace: default, finalizers: [acme.io/test]"))
+	f.kubectl("delete backup held --wait=false")
+
+	undeployed := make(chan error, 1)
+	go func() {
+		_, err := f.make("undeploy", manifests)
+		undeployed <- err
+	}()
+	f.kubectl("wait --for=condition=Terminating --timeout=2m crd/backups.acme.io")
+	f.wantBindings("while the finalizer is there", "*")
+
+	f.kubectl(`patch backup held --type=merge --patch={"metadata":{"finalizers":null}}`)
+	expect.ErrorIs(t, "make undeploy", <-undeployed, nil)
+	f.wantBindings("at the end", "")
+}
+
+// A CRD that cannot be listed may have objects. A conversion webhook that is down is no obstacle.
+func TestUndeployKeepsWhatItCannotList(t *testing.T) {
+	f := newFixture(t)
+	unserved := strings.Replace(backups, "served: true", "served: false", 1)
+	converted := definition("Vault", "Cluster", "v1alpha1", "v1") + withWebhook
+	f.mustMake("deploy", unserved, converted)
+	f.awaitCRDs()
+	settings := custom("Vault", "v1alpha1", "name: settings")
+	f.send("create", settings)
+
+	_, err := f.make("undeploy", unserved, converted, settings)
+
+	wantErrorWith(t, err, "backups.acme.io cannot be listed", "kubectl delete crd backups.acme.io\n")
+	expect.Equal(t, "CRDs", len(strings.Fields(f.kubectl("get crd --output=name"))), 2)
+}
+
+// With the default CONFIG, make undeploy also removes the bindings of a restricted installation.
+// Otherwise, they would serve the next account of that name.
+func TestUndeployLeavesNoBinding(t *testing.T) {
+	f := newFixture(t)
+	f.mustMake("deploy", forNamespaces("home", "default"))
+
+	f.mustMake("undeploy", forAllNamespaces("home"))
+
+	f.wantBindings("after make undeploy", "")
+}
