@@ -37,6 +37,12 @@ var watchFlag = gosource.Snippet{
 })`,
 }
 
+// clusterIDAdvice is for an operator with the flag of the template external.
+const clusterIDAdvice = "With Roles only, the operator cannot read the UID of the Namespace kube-system, " +
+	"which marks this cluster's resources at the provider.\n" +
+	"Pass it as --cluster-id, separately for each cluster and never in shared manifests: " +
+	"kubectl get namespace kube-system -o jsonpath='{.metadata.uid}'"
+
 // AddNamespaces writes the config/namespaces overlay, which installs the operator for the given
 // namespaces with Roles instead of ClusterRoles. It replaces any existing overlay, and adds the
 // --watch-namespaces flag if the operator lacks it.
@@ -53,7 +59,11 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 		return result, err
 	}
 
-	err = addWatchFlag(p)
+	files, err := p.GoFiles()
+	if err != nil {
+		return result, err
+	}
+	err = addWatchFlag(p, files)
 	if err != nil {
 		return result, err
 	}
@@ -67,9 +77,10 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 	}
 	result.Advice, err = writeOverlay(p, v)
 	result.Advice = append(result.Advice,
-		"To deploy the operator for these namespaces, which must already exist: make deploy CONFIG=config/namespaces IMG=...",
-		"If it was deployed cluster-wide before, revoke its old permissions: "+
-			"kubectl delete clusterrolebinding "+v.Project+"-manager-rolebinding")
+		"To deploy the operator for these namespaces, which must already exist: make deploy CONFIG=config/namespaces IMG=...")
+	if hasText(files, "cluster-id") {
+		result.Advice = append(result.Advice, clusterIDAdvice)
+	}
 	if v.Webhooks {
 		result.Advice = append(result.Advice, certManagerAdvice(p, operatorNamespace))
 	}
@@ -193,16 +204,16 @@ func ownNamespace(p *project.Project) (string, error) {
 
 // addWatchFlag defines the --watch-namespaces flag in cmd/main.go, unless the flag's name already
 // appears as a string in any Go file.
-func addWatchFlag(p *project.Project) error {
-	files, err := p.GoFiles()
-	if err != nil {
-		return err
-	}
-
-	for _, file := range files {
-		if slices.ContainsFunc(file.Texts(), func(text gosource.Text) bool { return text.Value == "watch-namespaces" }) {
-			return nil
-		}
+func addWatchFlag(p *project.Project, files []*gosource.File) error {
+	if hasText(files, "watch-namespaces") {
+		return nil
 	}
 	return p.EditGo(project.Program+"/main.go", func(file *gosource.File) error { return watchFlag.InsertBeforeCall(file, "BindFlags") })
+}
+
+// hasText reports whether one of the files has a string literal with the value.
+func hasText(files []*gosource.File, value string) bool {
+	return slices.ContainsFunc(files, func(file *gosource.File) bool {
+		return slices.ContainsFunc(file.Texts(), func(text gosource.Text) bool { return text.Value == value })
+	})
 }
