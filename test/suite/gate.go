@@ -32,9 +32,13 @@ var gate = []group{
 		packages: []string{".", "./internal/migrate", "./internal/storage"},
 	},
 	{
-		name:     "Namespaces in users' clusters",
+		name:     "CRDs and bindings in users' clusters",
 		dir:      "test",
-		packages: []string{"./operatortest/namespaces"},
+		packages: []string{"./integration/ship"},
+		flags: onlyTests(
+			"TestUndeployKeepsObjects", "TestUndeployKeepsWhatItCannotList",
+			"TestDeployKeepsOthersBindings", "TestSecondNamespace",
+		),
 	},
 	{
 		name:     "Users' clusters and directories in envtest",

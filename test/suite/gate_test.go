@@ -20,7 +20,7 @@ func TestGateHasWhatCanLoseData(t *testing.T) {
 		"cmd/wherry/internal/storage",
 		"test/apiserver/program",
 		"test/envtest",
-		"test/operatortest/namespaces",
+		"test/integration/ship",
 	} {
 		if runs[dir] != 1 {
 			t.Errorf("the gate tests %s %d times, want once: see gate.go", dir, runs[dir])

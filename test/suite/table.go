@@ -57,7 +57,7 @@ var table = []group{
 			"./integration/histories", "./integration/combinations", "./integration/conformance",
 			"./integration/debugpage", "./integration/database", "./integration/hosted",
 			"./integration/patterns", "./integration/tenants", "./integration/cluster",
-			"./integration/situations",
+			"./integration/situations", "./integration/ship",
 		},
 	},
 	// These can skip the race detector, because the groups above already run the same concurrent code
@@ -150,8 +150,8 @@ var slowest = []string{
 var exclusive = [][]string{
 	// Their programs listen on fixed ports.
 	{"test/bench", "test/bench/programs/operator"},
-	// Both install helm.
-	{"test/release", "test/operatortest/internal/chart"},
+	// They install helm. The root module does so for the chart in cmd/ship.
+	{"test/release", "test/integration/ship", "."},
 	// They build the same binary.
 	{"test/operatortest", "test/operatortest/internal/rehearsal", "examples/operator/test/e2e"},
 }
