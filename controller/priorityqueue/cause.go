@@ -52,32 +52,46 @@ type Cause struct {
 
 // Change describes a change of an object. It must not be modified.
 type Change struct {
-	Kind   string   // such as "Pod"
-	Fields []string // fields that an update changed, such as "spec.replicas"
-	IDs    []string // at most maxIDs, by which package history finds the authors
+	Kind       string   // such as "Pod"
+	Fields     []string // fields that an update changed, such as "spec.replicas"
+	MoreFields int      // the number of changed fields that Fields omits
+	StatusOnly bool     // an update changed nothing but the status
+	IDs        []string // of the first merged changes, by which package history finds the authors
+
+	// Shown is set if the debug page shows the change. The queue then keeps more causes and IDs.
+	Shown bool
 }
 
-// maxIDs is how many changes of a merged cause are identified.
-const maxIDs = 8
+// How many changes of a merged cause are identified.
+const (
+	maxIDs      = 8
+	maxShownIDs = 300
+)
 
 // merge returns the description of both changes, or false if they differ.
 func (c *Change) merge(other *Change) (*Change, bool) {
 	switch {
 	case c == nil || other == nil:
 		return c, c == other
-	case c.Kind != other.Kind || !slices.Equal(c.Fields, other.Fields):
+	case c.Kind != other.Kind || c.MoreFields != other.MoreFields || !slices.Equal(c.Fields, other.Fields):
 		return nil, false
-	case len(c.IDs) >= maxIDs:
+	case len(c.IDs) >= maxShownIDs || len(c.IDs) >= maxIDs && !c.Shown:
 		return c, true
 	}
-	return &Change{Kind: c.Kind, Fields: c.Fields, IDs: slices.Concat(c.IDs, other.IDs)}, true
+	merged := *c
+	merged.IDs = slices.Concat(c.IDs, other.IDs)
+	return &merged, true
 }
 
-// MaxCauses is how many causes are kept for a key. Further ones are only
-// counted: the first causes are the ones that made the key ready.
-const MaxCauses = 4
+// How many causes are kept for a key. Further ones are only counted: the first causes are the ones
+// that made the key ready. Causes for the debug page need more room, because each set of changed
+// fields takes a place.
+const (
+	maxCauses      = 4
+	maxShownCauses = 16
+)
 
-// causes is a set of at most MaxCauses causes. The first one is stored without
+// causes is a limited set of causes. The first one is stored without
 // an allocation, because most keys have only one.
 type causes struct {
 	first  Cause
@@ -101,12 +115,57 @@ func (cs *causes) add(c *Cause) {
 			return
 		}
 	}
-	if len(cs.more) == MaxCauses-1 {
+	if len(cs.more) >= maxCauses-1 && !cs.makeRoomFor(c) {
 		cs.missed++
 		return
 	}
 	cs.more = append(cs.more, *c)
 	cs.more[len(cs.more)-1].Count = 1
+}
+
+// A causeGroup identifies causes that differ only in the fields that have changed.
+type causeGroup struct {
+	source     string
+	event      Event
+	statusOnly bool
+}
+
+func (c *Cause) group() causeGroup {
+	return causeGroup{source: c.Source, event: c.Event, statusOnly: c.Change != nil && c.Change.StatusOnly}
+}
+
+func isShown(c Cause) bool { return c.Change != nil && c.Change.Shown }
+
+// makeRoomFor reports whether c can be added beyond maxCauses, which only the debug page allows.
+//
+// If those places are taken too, it drops the latest cause of the largest group, unless the group of
+// c is about as large. That way, the many status updates of starting pods cannot crowd out the one
+// change of their owner's spec.
+func (cs *causes) makeRoomFor(c *Cause) bool {
+	// A retry has no Change, so the other causes must tell whether there is a page.
+	if !isShown(*c) && !slices.ContainsFunc(cs.more, isShown) {
+		return false
+	}
+	if len(cs.more) < maxShownCauses-1 {
+		return true
+	}
+
+	places := map[causeGroup]int{cs.first.group(): 1}
+	latestOfLargest, largest := 0, 0
+	for i := range cs.more {
+		group := cs.more[i].group()
+		places[group]++
+		if places[group] >= largest {
+			latestOfLargest, largest = i, places[group]
+		}
+	}
+	if places[c.group()]+1 >= largest {
+		return false
+	}
+
+	cs.missed += cs.more[latestOfLargest].Count
+	cs.more = slices.Delete(cs.more, latestOfLargest, latestOfLargest+1)
+	return true
 }
 
 func (c *Cause) merge(other *Cause) bool {
@@ -137,8 +196,8 @@ type Taken[T comparable] struct {
 	entry    *entry[T]
 }
 
-// Causes returns why the key was added since it was last taken, oldest first
-// and at most MaxCauses. missed is the number of further causes.
+// Causes returns why the key was added since it was last taken, oldest first.
+// missed is the number of further causes, which the queue had no room for.
 func (t Taken[T]) Causes() (list []Cause, missed int) {
 	if t.causes.first.Count == 0 {
 		return nil, 0

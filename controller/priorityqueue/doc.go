@@ -14,17 +14,17 @@
 // and the earlier due time. A key whose priority is raised goes to the end of
 // the new priority. A key that is added while a worker has it keeps its place.
 //
-// Low priorities do not starve. Once the oldest ready key has waited for
-// AgeAfter, one of every AgeShare calls of Get returns the oldest key,
-// whatever its priority. A key therefore waits at most AgeAfter, plus AgeShare
-// calls of Get for each key that became ready before it.
+// Low priorities do not starve. Once the oldest ready key has waited for ten
+// seconds, one of every four calls of Get returns the oldest key, whatever its
+// priority. A key therefore waits at most ten seconds, plus four calls of Get
+// for each key that became ready before it.
 //
 // # Shutdown
 //
 // ShutDown stops the queue at once: queued keys are dropped and every Get
 // returns. ShutDownWithDrain still returns the ready keys and waits until all
 // of them are done, until ShutDown is called, or until there has been no
-// progress for DrainStall. Both can be called more than once.
+// progress for two minutes. Both can be called more than once.
 //
 // A queue starts no goroutine; one timer serves all delayed keys.
 package priorityqueue

@@ -17,7 +17,7 @@ import (
 //
 // With round-robin alone, the last keys of a busy tenant could wait for a very long time, because
 // all other tenants get a turn between any two of them. So while any key has been waiting for at
-// least AgeAfter, every second key taken from its priority is the oldest one, whichever tenant it
+// least ageAfter, every second key taken from its priority is the oldest one, whichever tenant it
 // belongs to.
 //
 // The tenant function is called on every add, without the queue's lock held. If it is nil, all keys
@@ -116,7 +116,7 @@ func (t *turns[T]) firstIdle() *entry[T] { return t.all.firstIdle() }
 
 func (t *turns[T]) choose(first *entry[T], now int64) *entry[T] {
 	// An entry that has waited too long goes out of turn, but never twice in a row.
-	if !t.tookOldest && now-first.readySince >= int64(AgeAfter) {
+	if !t.tookOldest && now-first.readySince >= int64(ageAfter) {
 		return first
 	}
 

@@ -81,7 +81,7 @@ func (w workload) timeToJoin(t *testing.T, newKeys int, opts ...Opt[string]) (el
 	return elapsed
 }
 
-// Taking turns slows down a tenant with many keys. But once they have waited for AgeAfter, they get
+// Taking turns slows down a tenant with many keys. But once they have waited for ageAfter, they get
 // every second turn, so from then on FairBy at most doubles their time.
 func TestFairIsNeverMuchWorse(t *testing.T) {
 	const newKeys = 200
@@ -115,7 +115,7 @@ func TestFairIsNeverMuchWorse(t *testing.T) {
 		fair := w.timeToJoin(t, newKeys, FairBy(tenantBeforeSlash))
 
 		t.Logf("%s: %s with FairBy, %s without", name, fair, plain)
-		if limit := 2*plain + AgeAfter; fair > limit {
+		if limit := 2*plain + ageAfter; fair > limit {
 			t.Errorf("%s: joining takes %s with FairBy, want at most %s", name, fair, limit)
 		}
 	}
@@ -129,7 +129,7 @@ func TestFairPassesAFlood(t *testing.T) {
 		limit    time.Duration
 	}{
 		"same priority as the flood": {priority: 0, limit: 2 * time.Second},
-		"lower priority":             {priority: lowPriority, limit: AgeAfter + 3*time.Second},
+		"lower priority":             {priority: lowPriority, limit: ageAfter + 3*time.Second},
 	}
 	for name, tc := range cases {
 		w := workload{floodKeys: 5000, joinPriority: tc.priority}

@@ -72,7 +72,7 @@ func (q fairQueue) expectEmpty() {
 	}
 }
 
-// Within a priority, tenants take turns. A key that has waited for AgeAfter may go out of turn.
+// Within a priority, tenants take turns. A key that has waited for ageAfter may go out of turn.
 func TestFair(t *testing.T) {
 	scenarios := map[string]func(q fairQueue){
 		"priority comes before fairness": func(q fairQueue) {
@@ -105,12 +105,12 @@ func TestFair(t *testing.T) {
 			q.AddAfter("a1", time.Second)
 			q.AddAfter("a2", time.Second)
 			q.AddAfter("b1", time.Second)
-			time.Sleep(AgeAfter)
+			time.Sleep(ageAfter)
 			q.expectGets("a1", "b1", "a2")
 		},
 		"an old backlog gets every second turn": func(q fairQueue) {
 			q.addEach("a1", "a2", "a3")
-			time.Sleep(AgeAfter)
+			time.Sleep(ageAfter)
 			q.addEach("b1", "c1", "d1", "e1")
 			q.expectGets("a1", "b1", "a2", "c1", "a3", "d1", "e1")
 		},
@@ -121,7 +121,7 @@ func TestFair(t *testing.T) {
 		"an old key of a lower priority gets the fourth turn": func(q fairQueue) {
 			q.addWithPriority(1, "a1", "a2", "a3", "a4")
 			q.Add("b1")
-			time.Sleep(AgeAfter)
+			time.Sleep(ageAfter)
 			q.expectGets("a1", "a2", "a3", "b1", "a4")
 		},
 		"a panic in the tenant function loses no key": func(q fairQueue) {
@@ -148,7 +148,7 @@ func TestFairAgesTheOldestOfAllLowerPriorities(t *testing.T) {
 		q := newFairQueue(t)
 		for i, priority := range []int{-2, -3, -1} { // age and priority give different orders
 			q.addWithPriority(priority, fmt.Sprint("old", i+1))
-			time.Sleep(AgeAfter)
+			time.Sleep(ageAfter)
 		}
 
 		q.AddWithOpts(AddOpts{}, "a", "b", "c", "d", "e", "f", "g")

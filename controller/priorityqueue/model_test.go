@@ -115,7 +115,7 @@ func (m *model) get(now time.Time) (key, priority int, ok bool) {
 	}
 	if best != oldest {
 		m.skippedOldest++
-		if m.skippedOldest >= AgeShare && now.Sub(oldest.since) >= AgeAfter {
+		if m.skippedOldest >= ageShare && now.Sub(oldest.since) >= ageAfter {
 			best = oldest
 		}
 	}

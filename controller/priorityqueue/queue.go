@@ -18,16 +18,16 @@ import (
 
 // The limits of a queue.
 const (
-	// AgeAfter is how long a ready key can be passed over before some calls of
+	// ageAfter is how long a ready key can be passed over before some calls of
 	// Get return it despite its priority.
-	AgeAfter = 10 * time.Second
+	ageAfter = 10 * time.Second
 
-	// AgeShare is how often: one of so many calls of Get returns the oldest
+	// ageShare is how often: one of so many calls of Get returns the oldest
 	// key.
-	AgeShare = 4
+	ageShare = 4
 
-	// DrainStall is how long ShutDownWithDrain waits without progress.
-	DrainStall = 2 * time.Minute
+	// drainStall is how long ShutDownWithDrain waits without progress.
+	drainStall = 2 * time.Minute
 
 	// maxDelay is about a century. A due time computed from it cannot overflow.
 	maxDelay = time.Duration(math.MaxInt64 / 3)
@@ -69,7 +69,7 @@ type queue[T comparable] struct {
 	inFlight      list[T] // entries that a worker has, oldest first
 	delayed       delayHeap[T]
 	timer         queueTimer
-	progress      uint64 // number of calls of Get and Done, for DrainStall
+	progress      uint64 // number of calls of Get and Done, for drainStall
 }
 
 func newQueue[T comparable](limiter workqueue.TypedRateLimiter[T], m *queueMetrics, faults *recovery.Recorder) *queue[T] {
@@ -294,7 +294,7 @@ func (q *queue[T]) next(now int64) *entry[T] {
 	}
 	if e != oldest {
 		q.skippedOldest++
-		if q.skippedOldest >= AgeShare && now-oldest.readySince >= int64(AgeAfter) {
+		if q.skippedOldest >= ageShare && now-oldest.readySince >= int64(ageAfter) {
 			e = oldest
 		}
 	}

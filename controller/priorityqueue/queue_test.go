@@ -151,7 +151,7 @@ func TestNoStarvation(t *testing.T) {
 			q.Add(key)
 		}
 		began := time.Now()
-		limit := AgeAfter + AgeShare*low*pace
+		limit := ageAfter + ageShare*low*pace
 		for seen := 0; seen < low; {
 			key, _ := q.Get()
 			time.Sleep(pace)

@@ -24,7 +24,7 @@ func (q *queue[T]) ShutDown() {
 
 // ShutDownWithDrain drops the delayed keys, ignores later adds, and waits until
 // all ready keys are processed. It also returns when ShutDown is called or when
-// there was no progress for DrainStall.
+// there was no progress for two minutes.
 func (q *queue[T]) ShutDownWithDrain() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -46,7 +46,7 @@ func (q *queue[T]) ShutDownWithDrain() {
 func (q *queue[T]) startStallTimer() *time.Timer {
 	seen := q.progress
 	var t *time.Timer
-	t = time.AfterFunc(DrainStall, func() {
+	t = time.AfterFunc(drainStall, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		if q.phase != draining {
@@ -57,7 +57,7 @@ func (q *queue[T]) startStallTimer() *time.Timer {
 			return
 		}
 		seen = q.progress
-		t.Reset(DrainStall)
+		t.Reset(drainStall)
 	})
 	return t
 }

@@ -4,7 +4,6 @@
 package debugpage
 
 import (
-	"reflect"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,6 +17,9 @@ type Controller struct {
 	Delayed int         `json:"delayed"`         // number of keys that are not due yet
 	Objects []Object    `json:"objects"`
 
+	Dropped        int `json:"dropped,omitempty"`        // records of objects that had to make room for others
+	DroppedFailing int `json:"droppedFailing,omitempty"` // those of them whose latest run had failed
+
 	hints []string // see extension.Hinter
 }
 
@@ -28,6 +30,9 @@ type Object struct {
 	RunningSince time.Time `json:"runningSince,omitzero"`
 	NextRun      time.Time `json:"nextRun,omitzero"`
 	Runs         []Run     `json:"runs"` // oldest first
+
+	// MayLackRuns is set if the controller had dropped records before this one began.
+	MayLackRuns bool `json:"mayLackRuns,omitempty"`
 
 	deleted bool // see extension.AbsenceChecker
 }
@@ -46,6 +51,13 @@ type Run struct {
 	// Waiting has the reason and the message of a keep.Waiting, such as "SecretMissing: Secret db does not exist".
 	// Under keep.Status, it also names the finalizers that a deleted object still has.
 	Waiting string `json:"waiting,omitempty"`
+
+	// Notable is set if the run failed, created or deleted something, or followed a change that
+	// somebody else made outside a status. The page never folds such a run into another.
+	Notable bool `json:"notable,omitempty"`
+
+	DroppedBefore int `json:"droppedBefore,omitempty"` // runs just before this one that are not kept
+	DroppedWrites int `json:"droppedWrites,omitempty"` // writes that Writes has no room for
 }
 
 // Cause is an event that caused a run, or several alike.
@@ -57,6 +69,8 @@ type Cause struct {
 	Count  int      `json:"count"`
 	Own    int      `json:"own,omitempty"` // how many of the events come from writes of the controller itself
 	By     string   `json:"by,omitempty"`  // another controller of the program that made the change
+
+	DroppedFields int `json:"droppedFields,omitempty"` // changed fields that Fields has no room for
 }
 
 // Write is a write of a reconciler, or several alike.
@@ -64,14 +78,8 @@ type Write struct {
 	Verb        string `json:"verb"`
 	Kind        string `json:"kind"`
 	SubResource string `json:"subResource,omitempty"`
-	Object      string `json:"object,omitempty"` // empty for the rest, if there are many
+	Object      string `json:"object,omitempty"` // empty for the rest, if there are many; "*" stands for an unknown part
 	Error       string `json:"error,omitempty"`
 	Count       int    `json:"count"`
 	Created     bool   `json:"created,omitempty"` // by an apply
-}
-
-// Like reports whether two runs had the same causes, writes and result.
-func (r *Run) Like(other *Run) bool {
-	return r.Result == other.Result && r.Error == other.Error && r.Waiting == other.Waiting &&
-		reflect.DeepEqual(r.Causes, other.Causes) && reflect.DeepEqual(r.Writes, other.Writes)
 }

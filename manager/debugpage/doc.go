@@ -16,9 +16,9 @@
 //
 // The text never breaks a word or a command, so a very long one can exceed the 100 columns.
 //
-// For each controller, the page keeps at most 500 objects, and at most 20 runs of each object. It
-// forgets healthy objects first. In HTML and text, an object has the state "deleted" if the cache
-// does not have it.
+// The record of each controller is limited, as docs/debugging.md describes, and the page says where
+// something was dropped. In HTML and text, an object has the state "deleted" if the cache does not
+// have it.
 //
 // Most causes name an event and its object. "channel" is an event of a source.Channel. TrackReads
 // has two causes of its own. "kind added or removed" says that a kind which the reconciler reads has

@@ -131,7 +131,7 @@ func TestFormats(t *testing.T) {
 // TestNotFound checks that an unknown path says what there is.
 func TestNotFound(t *testing.T) {
 	page := samplePage()
-	for path, want := range map[string]string{"pod": `"pod"; there are: replicaset, waiting`, "replicaset/default/none": `no record of "default/none"`} {
+	for path, want := range map[string]string{"pod": "\"pod\".\n\nCONTROLLER\nreplicaset\nwaiting", "replicaset/default/none": `no record of "default/none"`} {
 		if w := get(page, path, "*/*"); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
@@ -196,11 +196,11 @@ func TestMore(t *testing.T) {
 		objects = append(objects, failing("x/"+string(name), "broken-"+string(name)))
 	}
 	page := pageOf(objects...)
-	contains(t, get(page, "", "text/html").Body.String(), `<a href="/debug/controllers/a">and 13 more</a>`, `<a href="?all=1">and 13 more</a>`)
+	contains(t, get(page, "", "text/html").Body.String(), ` href="/debug/controllers/a">and 13 more</a>`, ` href="?all=1">and 13 more</a>`)
 	contains(t, words(page, "?all=1"), "broken-t")
-	contains(t, words(page, "a/x/a"), "and 3 more broken-a All runs and fields: ?all=1")
-	contains(t, words(page, "a/x/a?all=1"), "and 3 more: c, d, x/a")
-	contains(t, get(page, "a/x/a", "text/html").Body.String(), "<summary>and 3 more</summary>c, d, x/a</details>")
+	contains(t, words(page, "a/x/a"), "and 3 more fields broken-a Unfold all runs, names and fields: ?all=1")
+	contains(t, words(page, "a/x/a?all=1"), "and 3 more fields: c, d, x/a")
+	contains(t, get(page, "a/x/a", "text/html").Body.String(), ">and 3 more fields</summary>c, d, x/a</details>")
 }
 
 func TestSearch(t *testing.T) {

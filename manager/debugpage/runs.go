@@ -17,7 +17,8 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	s := section{
 		facts: []string{"State: " + cmp.Or(o.state(now), "no run is planned") + "."},
 		columns: []column{
-			{"Started", 12, ""}, {"Took", 6, ""}, {"Cause", 36, ""}, {"Wrote", 24, ""}, {"Result", 14, ""},
+			{title: "Started", width: 12}, {title: "Took", width: 6}, {title: "Cause", width: 36},
+			{title: "Wrote", width: 24}, {title: "Result", width: 14},
 		},
 	}
 	if o.Loop != "" {
@@ -26,6 +27,10 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	if o.deleted {
 		s.facts = append(s.facts, deletedFact)
 	}
+	if o.MayLackRuns {
+		s.facts = append(s.facts, "Earlier runs may be missing, because the page had dropped records before this one began.")
+	}
+	s.facts = append(s.facts, "Times are in UTC"+strings.TrimPrefix(now.Local().Format("Z07:00"), "Z")+".")
 
 	runs := o.Runs
 	if !q.Has("all") {
@@ -33,16 +38,19 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	}
 	for _, r := range slices.Backward(runs) {
 		s.rows = append(s.rows, r.row(now, o.Name))
+		if r.DroppedBefore > 0 {
+			s.rows = append(s.rows, row{notes: []string{"… " + counted(r.DroppedBefore, "run") + " dropped here …"}})
+		}
 	}
 
 	// Link to the full view if this one hides anything.
 	if !q.Has("all") && (len(runs) < len(o.Runs) || slices.ContainsFunc(s.rows, hasFold)) {
-		s.more, s.moreLink = "All runs and fields", q.with("all", "1")
+		s.more, s.moreLink = "Unfold all runs, names and fields", q.with("all", "1")
 	}
 
 	return &document{
 		title:    controller + " " + o.Name,
-		up:       escaped(Path + controller),
+		up:       q.link(Path + controller),
 		updated:  now,
 		query:    q,
 		sections: []section{s},
@@ -55,12 +63,9 @@ func hasFold(r row) bool { return strings.Contains(strings.Join(r.cells, ""), fo
 
 // row returns the table row for r. object is the name of the reconciled object.
 func (r *Run) row(now time.Time, object string) row {
-	var causes, writes []string
-	for _, c := range joined(r.Causes, object) {
-		causes = append(causes, c.text(object))
-	}
-	for _, w := range r.Writes {
-		writes = append(writes, plain(w.text(object)))
+	causes, writes := causeLines(r.Causes, object), writeLines(r.Writes, object)
+	if r.DroppedWrites > 0 {
+		writes = append(writes, "and "+counted(r.DroppedWrites, "dropped write"))
 	}
 
 	result := roundedResult(r.Result)
@@ -109,12 +114,15 @@ func roundedResult(result string) string {
 	return prefix + delay.Round(time.Second).String()
 }
 
-// folded shortens an object's history by merging consecutive runs that wrote nothing and had the
-// same outcome. A merged run shows the longest of their durations and a summary of their causes.
+// foldWithin is the longest pause between two runs that are folded into one row.
+const foldWithin = time.Minute
+
+// folded shortens an object's history by merging runs that closely follow each other, wrote nothing
+// and had the same outcome. A merged run shows the longest of their durations and all their causes.
 func folded(runs []Run) (result []Run) {
 	for _, r := range runs {
 		last := len(result) - 1
-		if last < 0 || !result[last].isQuietLike(&r) {
+		if last < 0 || !result[last].canAbsorb(&r) {
 			result = append(result, r)
 			continue
 		}
@@ -122,27 +130,22 @@ func folded(runs []Run) (result []Run) {
 		sum := &result[last]
 		sum.Count, sum.Last = sum.Count+r.Count, r.Last
 		sum.Took.Duration = max(sum.Took.Duration, r.Took.Duration)
-		sum.Causes = briefCauses(slices.Concat(sum.Causes, r.Causes))
+		sum.Causes = distinct(slices.Concat(sum.Causes, r.Causes))
 	}
 	return result
 }
 
-// isQuietLike reports whether neither run wrote anything, and both had the same outcome.
-func (r *Run) isQuietLike(other *Run) bool {
-	return len(r.Writes)+len(other.Writes) == 0 &&
-		r.Result == other.Result && r.Error == other.Error && r.Waiting == other.Waiting
+// canAbsorb reports whether the next run can be folded into the row of r.
+func (r *Run) canAbsorb(next *Run) bool {
+	areQuiet := len(r.Writes)+len(next.Writes) == 0 && !r.Notable && !next.Notable
+	areAdjacent := next.DroppedBefore == 0 && next.Start.Sub(r.Last) < foldWithin
+	return areQuiet && areAdjacent && r.Result == next.Result && r.Error == next.Error && r.Waiting == next.Waiting
 }
 
-// briefCauses reduces causes to one entry per object and event type. It drops the details: which
-// fields changed, who changed them, and how many times.
-func briefCauses(causes []Cause) (result []Cause) {
-	for _, c := range causes {
-		same := func(other Cause) bool {
-			return other.Event == c.Event && other.Kind == c.Kind && other.Object == c.Object
-		}
-		if !slices.ContainsFunc(result, same) {
-			result = append(result, Cause{Event: c.Event, Kind: c.Kind, Object: c.Object, Count: 1})
-		}
+// distinct returns causes without repetitions.
+func distinct(causes []Cause) (result []Cause) {
+	for _, group := range grouped(causes, func(c Cause) string { return fmt.Sprint(c) }) {
+		result = append(result, group[0])
 	}
 	return result
 }

@@ -7,11 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
-	"net/url"
-	"reflect"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -20,10 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 )
 
-const (
-	topObjects  = 8 // of each controller on the overview
-	shownFields = 2 // of a cause, until it is opened
-)
+const topObjects = 8 // of each controller on the overview
 
 func (o *Overview) view(now time.Time, q query, hadController bool) *document {
 	d := &document{title: "Controllers", updated: now, query: q, sections: o.summary(now, q, hadController)}
@@ -46,14 +39,13 @@ func (o *Overview) view(now time.Time, q query, hadController bool) *document {
 
 func (c *Controller) view(now time.Time, q query) *document {
 	alone := Overview{Controllers: []Controller{*c}}
-	return &document{title: "Controller " + c.Name, up: Path, updated: now, query: q, sections: append(alone.summary(now, q, true), c.section(now, q, false))}
+	return &document{title: "Controller " + c.Name, up: q.link(Path), updated: now, query: q, sections: append(alone.summary(now, q, true), c.section(now, q, false))}
 }
 
 // section shows a controller and its objects; if short is set, only the first ones.
 func (c *Controller) section(now time.Time, q query, short bool) section {
-	s := section{title: c.Name, link: escaped(Path + c.Name), columns: []column{
-		{"Object", 40, ""}, {"Runs", 15, q.with("sort", "runs")}, {"Slowest", 8, q.with("sort", "slowest")}, {"Last run", 9, ""}, {"State", 20, ""},
-	}}
+	by := orderOf(q)
+	s := section{title: c.Name, link: q.link(Path + c.Name), columns: objectColumns(q, by)}
 	if c.Workers == 0 {
 		s.facts = []string{"Not started: it waits for leadership or for the start of the manager."}
 		return s
@@ -65,14 +57,10 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 		}
 	}
 	for _, o := range q.matching(c.Objects) {
-		s.rows = append(s.rows, o.row(now, q.Get("sort")))
-		s.rows[len(s.rows)-1].link = s.link + escaped("/"+o.Name)
+		s.rows = append(s.rows, o.row(now, by))
+		s.rows[len(s.rows)-1].link = q.link(Path + c.Name + "/" + o.Name)
 	}
-	workers := "workers"
-	if c.Workers == 1 {
-		workers = "worker"
-	}
-	queue := fmt.Sprintf("%d of %d %s busy. Queue: %d delayed", busy, c.Workers, workers, c.Delayed)
+	queue := fmt.Sprintf("%d of %s busy. Queue: %d delayed", busy, counted(c.Workers, "worker"), c.Delayed)
 	for _, priority := range slices.Backward(slices.Sorted(maps.Keys(c.Ready))) {
 		queue += fmt.Sprintf(", %d ready with priority %d", c.Ready[priority], priority)
 	}
@@ -83,45 +71,22 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 	if len(s.rows) == 0 && q.Get("q") != "" {
 		s.facts = append(s.facts, fmt.Sprintf("No recorded object has %q in its name.", q.Get("q")))
 	}
+	if c.Dropped > 0 {
+		s.facts = append(s.facts, c.droppedFact())
+	}
+	if len(s.rows) > 1 {
+		s.facts = append(s.facts, "Order: "+orders[by]+".")
+	}
 	s.rank(short, s.link)
 	return s
 }
 
 // rank sorts the rows. If short is set, a link replaces all but the first ones.
 func (s *section) rank(short bool, link string) {
-	sort.SliceStable(s.rows, func(i, j int) bool { return s.rows[i].rank > s.rows[j].rank })
+	slices.SortStableFunc(s.rows, func(a, b row) int { return cmp.Or(b.tier-a.tier, cmp.Compare(b.rank, a.rank)) })
 	if more := len(s.rows) - topObjects; short && more > 0 {
 		s.rows, s.more, s.moreLink = s.rows[:topObjects], fmt.Sprintf("and %d more", more), link
 	}
-}
-
-// row shows an object in a list. Without sort, problems come first.
-func (o *Object) row(now time.Time, sort string) row {
-	r := row{cells: []string{plain(o.Name), "", "", "", o.state(now)}, problem: o.Loop != "" || o.failed() != "" || o.hangs(now)}
-	runs, slowest := 0, time.Duration(0)
-	for _, run := range o.Runs {
-		runs, slowest = runs+run.Count, max(slowest, run.Took.Duration)
-	}
-	if runs > 0 {
-		since := now.Sub(o.Runs[0].Start)
-		r.cells[1] = fmt.Sprintf("%d in %s", runs, duration.HumanDuration(since))
-		r.cells[2] = rounded(slowest)
-		r.cells[3] = duration.HumanDuration(now.Sub(o.Runs[len(o.Runs)-1].Last)) + " ago"
-		r.rank = math.Round(10 * float64(runs) / max(since.Seconds(), 1)) // rounded, so that the order does not change all the time
-	}
-	switch {
-	case sort == "slowest":
-		r.rank = slowest.Seconds()
-	case sort == "" && o.Loop != "":
-		r.rank += 3e9
-	case sort == "" && !o.RunningSince.IsZero():
-		r.rank += 2e9
-	case sort == "" && r.problem:
-		r.rank += 1e9
-	case sort == "" && o.waiting() != "":
-		r.rank += 5e8
-	}
-	return r
 }
 
 // failed returns the result of the latest run if that failed.
@@ -146,76 +111,18 @@ func (o *Object) activity(now time.Time) string {
 	return cmp.Or(o.failed(), o.waitingState())
 }
 
-// joined makes one cause of single events that differ only in their objects.
-func joined(causes []Cause, object string) (all []Cause) {
-	for _, c := range causes {
-		name := c.Object
-		if n := len(all) - 1; n >= 0 && c.Count == 1 && name != "" && name != object && all[n].Object != "" {
-			if c.Object = all[n].Object; reflect.DeepEqual(c, all[n]) {
-				all[n].Object += named(",", name, object)
-				continue
-			}
-		}
-		c.Object = name
-		all = append(all, c)
+// counted returns a number with its noun, such as "1 run" or "2 runs".
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
 	}
-	return all
-}
-
-// text describes a cause of a run for the object with the given name.
-func (c *Cause) text(object string) string {
-	out := c.Event + " " + named(c.Kind, c.Object, object)
-	if len(c.Fields) > 0 {
-		out += ": " + strings.Join(c.Fields[:min(shownFields, len(c.Fields))], ", ")
-	}
-	switch {
-	case c.Own > 0 && c.Own == c.Count:
-		out += " (own write)"
-	case c.Own > 0:
-		out += " (own write and others)"
-	case c.By != "":
-		out += " (by controller " + c.By + ")"
-	}
-	out = plain(strings.TrimSpace(out)) + times(c.Count)
-	if more := len(c.Fields) - shownFields; more > 0 {
-		out += fmt.Sprintf("\nand %d more%s%s", more, fold, plain(strings.Join(c.Fields[shownFields:], ", ")))
-	}
-	return out
-}
-
-func (w *Write) text(object string) string {
-	kind := strings.TrimSuffix(w.Kind+"/"+w.SubResource, "/")
-	verb := w.Verb
-	if w.Created {
-		verb = "created"
-	}
-	return strings.TrimSuffix(verb+" "+named(kind, w.Object, object)+": "+w.Error, ": ") + times(w.Count)
-}
-
-// named returns kind and name. It leaves out what is the same for the object on
-// the page.
-func named(kind, name, object string) string {
-	if name == object {
-		return kind
-	}
-	if name == "" && kind != "" {
-		return "other " + kind
-	}
-	namespace, _, _ := strings.Cut(object, "/")
-	return kind + " " + strings.TrimPrefix(name, namespace+"/")
-}
-
-func times(n int) string {
-	if n < 2 {
-		return ""
-	}
-	return fmt.Sprintf(" ×%d", n)
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 func cacheSection(now time.Time, kinds []cache.KindContents) section {
 	s := section{title: "Cache", columns: []column{
-		{"Kind", 38, ""}, {"Objects", 8, ""}, {"Packed", 8, ""},
-		{"Size as sent", 12, ""}, {"Skipped writes", 14, ""}, {"Last event", 10, ""},
+		{title: "Kind", width: 38}, {title: "Objects", width: 8}, {title: "Packed", width: 8},
+		{title: "Size as sent", width: 12}, {title: "Skipped writes", width: 14}, {title: "Last event", width: 10},
 	}}
 	for _, k := range kinds {
 		packed := "no"
@@ -247,8 +154,6 @@ func size(bytes int) string {
 	}
 	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
 }
-
-func escaped(path string) string { return (&url.URL{Path: path}).EscapedPath() }
 
 // rounded returns a duration with at most six characters, such as "9.876s".
 func rounded(d time.Duration) string {

@@ -33,7 +33,9 @@ func (o *Object) waitingState() string {
 // waits returns the table of waiting objects. Waiting does not count as a problem, but it is the
 // first thing that a user needs to know about an object that is not ready.
 func (o *Overview) waits(now time.Time, q query) section {
-	s := section{title: "Waiting", columns: []column{{"Object", 40, ""}, {"In", 25, ""}, {"State", 31, ""}}}
+	s := section{title: "Waiting", columns: []column{
+		{title: "Object", width: 40}, {title: "In", width: 25}, {title: "State", width: 31},
+	}}
 	for _, c := range o.Controllers {
 		for _, obj := range q.matching(c.Objects) {
 			_, message, isWaiting := strings.Cut(obj.waiting(), ": ")
@@ -45,7 +47,7 @@ func (o *Overview) waits(now time.Time, q query) section {
 			// safe to modify.
 			obj.RunningSince = time.Time{}
 			s.rows = append(s.rows, row{
-				link:  escaped(Path + c.Name + "/" + obj.Name),
+				link:  q.link(Path + c.Name + "/" + obj.Name),
 				notes: strings.Split(message, "\n"),
 				cells: []string{plain(obj.Name), plain(c.Name), obj.state(now)},
 			})

@@ -40,7 +40,7 @@ func TestWaiting(t *testing.T) {
 				"A ", // the controller's heading, which shows that the table has no more rows
 			)
 		}
-		contains(t, getHTML(page, overviewPath), `<a href="/debug/controllers/a/x/web">`, "Secret &lt;b&gt; does")
+		contains(t, getHTML(page, overviewPath), ` href="/debug/controllers/a/x/web">`, "Secret &lt;b&gt; does")
 
 		// An object's own page shows the wait both as its state and as the result of the run.
 		webPage := words(page, "a/x/web")
@@ -54,7 +54,7 @@ func TestWaiting(t *testing.T) {
 	})
 }
 
-// Consecutive runs that neither wrote nor failed share one row, which omits the changed fields.
+// Consecutive runs that neither wrote nor failed share one row, which has all their causes.
 func TestQuietRunsAreFolded(t *testing.T) {
 	runAfterChangeOf := func(field string) debugpage.Run {
 		return successfulRun(debugpage.Cause{
@@ -75,11 +75,11 @@ func TestQuietRunsAreFolded(t *testing.T) {
 	defaultView := words(page, "a/x/web")
 
 	contains(t, defaultView, "spec.first", "created Deployment db")
-	contains(t, defaultView, "updated Deployment server done and 4 more runs", "?all=1")
+	contains(t, defaultView, "status.n0", "status.n4 and 4 more runs", "?all=1")
 	contains(t, defaultView, "broken")
-	lacks(t, defaultView, "status.n")
 
-	// The full list and the JSON output still have the fields.
+	// The full list has a row for each run.
+	lacks(t, words(page, "a/x/web?all=1"), "more runs")
 	contains(t, words(page, "a/x/web?all=1"), "status.n0", "status.n4")
 	contains(t, words(page, "a/x/web?format=json"), "status.n0", "status.n4")
 }

@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	maxFields = 10  // changed fields that are kept of an event
-	maxPath   = 120 // length of a path
+	maxFields      = 10  // changed fields of an event that are examined for a loop
+	maxShownFields = 30  // changed fields of an event that the debug page shows
+	maxPath        = 120 // length of a path
 
 	// maxDepth limits the nested calls of compare, because each reads all that is below it. A level
 	// of JSON takes up to two. A deeper change counts as one of the field that contains it.
@@ -46,7 +47,7 @@ func paths(all []difference) (paths []string) {
 
 func inStatus(path string) bool { return path == "status" || strings.HasPrefix(path, "status.") }
 
-// differences returns the first fields in which two versions of an object differ,
+// differences returns the fields in which two versions of an object differ,
 // and the part that all differences are in.
 func differences(before, after any) (fields []difference, in part) {
 	// DeepEqual panics for types with unexported fields, which an API type can
@@ -67,13 +68,21 @@ func differences(before, after any) (fields []difference, in part) {
 	} else if !generation && inStatus(fields[0].path) && inStatus(fields[len(fields)-1].path) {
 		in = statusPart
 	}
-	return fields[:min(len(fields), maxFields)], in
+	return fields, in
 }
 
 // clip returns a copy of the first n bytes of a text: a substring would keep all
 // of it in memory.
 func clip(text string, n int) string {
 	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), n)], ""))
+}
+
+// abridge is like clip, but ends a text that is too long with an ellipsis.
+func abridge(text string, n int) string {
+	if len(text) > n {
+		return clip(text, n-len("…")) + "…"
+	}
+	return clip(text, n)
 }
 
 // content returns what to compare of an object.
@@ -99,7 +108,7 @@ type comparison struct {
 
 func (c *comparison) add(path string, before, after reflect.Value) {
 	if path != "" {
-		c.fields = append(c.fields, difference{clip(path, maxPath), before, after})
+		c.fields = append(c.fields, difference{abridge(path, maxPath), before, after})
 	}
 }
 
@@ -121,7 +130,7 @@ func (c *comparison) compare(path string, a, b reflect.Value) {
 	}
 	c.depth++
 	defer func() { c.depth-- }()
-	path = path[:min(len(path), maxPath)] // or a long key would be copied for each field below it
+	path = path[:min(len(path), maxPath+1)] // or a long key would be copied for each field below it
 	switch a.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if !a.IsNil() && !b.IsNil() {

@@ -56,14 +56,13 @@ func TestEachLimit(t *testing.T) {
 		expect.Equal(t, "identified events", len(run.causes[0].Change.IDs), 8)
 		expect.Equal(t, "fields of a cause", len(causes[0].Fields), 10)
 		expect.Equal(t, "length of a path", len(causes[0].Fields[0]), 120)
-		expect.Equal(t, "lines about writes", len(writes), 12)
+		expect.Equal(t, "lines about writes", len(writes), 1)
 		expect.Equal(t, "fields of a window", len(followed.window.fields), 200)
 		expect.Equal(t, "versions", versions.Len(), 4096)
 
-		// The first three objects get a line each, and the next line counts the rest.
-		const named = 3
+		// The identified objects get a line each, and the next line counts the rest.
+		const named = 8
 		expect.Equal(t, "events without a name", causes[named].Count, events-named)
-		expect.Equal(t, "writes without a name", writes[named].Count, writesPerKind-named)
 
 		// Idle objects make room for new ones.
 		time.Sleep(period)

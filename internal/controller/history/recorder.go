@@ -4,7 +4,6 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -26,7 +25,6 @@ import (
 // The limits of what a Recorder keeps in memory.
 const (
 	maxObjects = 500
-	maxRuns    = 20   // of one object
 	maxName    = 400  // length of a key
 	maxCounted = 4096 // keys whose runs are counted
 	maxLogged  = 100  // loops that are logged
@@ -49,6 +47,8 @@ type Recorder[request comparable] struct {
 	logged       map[loop]bool
 	queue        any
 	workers      int
+
+	dropped, droppedFailing int // objects that had to make room, and those of them that were failing
 }
 
 // object is what is recorded of one key.
@@ -56,17 +56,11 @@ type object struct {
 	name    string
 	last    time.Time // when the latest run began
 	running bool
-	runs    []debugpage.Run
+	runs    runLog
+	late    bool    // other objects had been dropped before it was added, so it may have been one of them
 	window  *window // set while the key runs often
 	loop    *loop
 	suspect int // runs in a row that can be a loop
-}
-
-// notable ranks the objects to keep: those that run, then those that have failed or wait.
-func (o *object) notable() (n int) {
-	count(&n, o.running || len(o.runs) > 0 && cmp.Or(o.runs[len(o.runs)-1].Error, o.runs[len(o.runs)-1].Waiting) != "")
-	count(&n, o.running)
-	return n
 }
 
 // New creates a Recorder. loops counts the objects that are found to be in a
@@ -119,7 +113,7 @@ func (r *Recorder[request]) Describe(key request, e *Event) *priorityqueue.Chang
 	r.mu.Unlock()
 	change, s := e.brief, e.glimpsed
 	if compared {
-		if change = e.Change(); examined {
+		if change = e.Change(r.all.Load()); examined {
 			s = e.sighting()
 		}
 	}
@@ -151,7 +145,7 @@ func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.T
 		o.window = newWindow(now)
 	}
 	o.last, o.running = now, true
-	run := &Run{controller: r.name, object: o, record: debugpage.Run{Start: now, Last: now, Count: 1}}
+	run := &Run{controller: r.name, object: o, shown: r.all.Load(), record: debugpage.Run{Start: now, Last: now, Count: 1}}
 	run.causes, run.missed = taken.Causes()
 	if o.window != nil {
 		run.events, o.window.pending = o.window.pending, nil
@@ -185,20 +179,12 @@ func (r *Recorder[request]) runsOften(key request, now time.Time) bool {
 	return n >= oftenRuns
 }
 
-// add adds an object. If there are too many, it removes a quarter of them,
-// first the healthy ones that have not run for the longest time. r.mu must be held.
+// add adds an object, and drops another one if there are too many. r.mu must be held.
 func (r *Recorder[request]) add(key request) *object {
+	o := &object{name: abridge(strings.TrimPrefix(fmt.Sprint(key), "/"), maxName), late: r.dropped > 0}
 	if len(r.objects) >= maxObjects {
-		oldest := slices.Collect(maps.Keys(r.objects))
-		sort.Slice(oldest, func(i, j int) bool {
-			x, y := r.objects[oldest[i]], r.objects[oldest[j]]
-			return cmp.Or(x.notable()-y.notable(), x.last.Compare(y.last)) < 0
-		})
-		for _, old := range oldest[:maxObjects/4] {
-			delete(r.objects, old)
-		}
+		r.dropObject()
 	}
-	o := &object{name: clip(strings.TrimPrefix(fmt.Sprint(key), "/"), maxName)}
 	r.objects[key] = o
 	r.followed.Store(true)
 	return o
@@ -214,7 +200,8 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	o := run.object
 	o.running = false
 	if r.all.Load() {
-		o.addRun(run.record)
+		o.runs.add(run.entry())
+		r.limitBytes()
 	}
 	w := o.window
 	if w == nil {
@@ -252,26 +239,11 @@ func (r *Recorder[request]) report(o *object, found *loop, perSecond float64) {
 		testcontract.ReasonKey, found.String(), testcontract.RemedyKey, found.remedy())
 }
 
-// addRun adds a run, or counts it if the latest one was like it.
-func (o *object) addRun(run debugpage.Run) {
-	if n := len(o.runs); n > 0 && o.runs[n-1].Like(&run) {
-		latest := &o.runs[n-1]
-		latest.Count++
-		latest.Last = run.Start
-		latest.Took.Duration = max(latest.Took.Duration, run.Took.Duration)
-		return
-	}
-	if len(o.runs) == maxRuns {
-		o.runs = slices.Delete(o.runs, 0, 1)
-	}
-	o.runs = append(o.runs, run)
-}
-
 // State returns the state of the controller, with all recorded objects.
 func (r *Recorder[request]) State() debugpage.Controller {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := debugpage.Controller{Name: r.name, Workers: r.workers}
+	c := debugpage.Controller{Name: r.name, Workers: r.workers, Dropped: r.dropped, DroppedFailing: r.droppedFailing}
 	var due map[request]time.Time
 	if queue, ok := r.queue.(interface {
 		InspectKeys([]request) (map[int]int, int, map[request]time.Time)
@@ -279,7 +251,7 @@ func (r *Recorder[request]) State() debugpage.Controller {
 		c.Ready, c.Delayed, due = queue.InspectKeys(slices.Collect(maps.Keys(r.objects)))
 	}
 	for key, o := range r.objects {
-		shown := debugpage.Object{Name: o.name, NextRun: due[key], Runs: slices.Clone(o.runs)}
+		shown := debugpage.Object{Name: o.name, NextRun: due[key], Runs: o.runs.list(), MayLackRuns: o.late}
 		if o.running {
 			shown.RunningSince = o.last
 		}

@@ -93,7 +93,7 @@ func TestLimits(t *testing.T) {
 	reconcile := func(key string, i int) {
 		q.Add(key)
 		taken, _ := q.Take()
-		r.End(r.Begin(taken, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("long", 1000)+": cause"))
+		r.End(r.Begin(taken, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("long", 3000)+": cause"))
 		q.Finish(taken)
 	}
 	for i := range 2000 {
@@ -106,11 +106,11 @@ func TestLimits(t *testing.T) {
 	found := false
 	for _, o := range state.Objects {
 		if o.Name == "last" {
-			found = len(o.Runs) == 20 && strings.HasPrefix(o.Runs[19].Error, "99") && len(o.Runs[19].Error) == 300 &&
-				strings.Contains(o.Runs[19].Error, "…") && strings.HasSuffix(o.Runs[19].Error, ": cause")
+			found = len(o.Runs) == 20 && strings.HasPrefix(o.Runs[19].Error, "99") && len(o.Runs[19].Error) < 8300 &&
+				strings.Contains(o.Runs[19].Error, "were dropped") && strings.HasSuffix(o.Runs[19].Error, ": cause")
 		}
 	}
-	if len(state.Objects) > 500 || len(state.Objects) < 300 || !found {
+	if len(state.Objects) != 500 || !found {
 		t.Errorf("%d objects, the last one as expected: %v", len(state.Objects), found)
 	}
 }
@@ -174,9 +174,9 @@ func memory() (m runtime.MemStats) {
 func TestLongErrors(t *testing.T) {
 	r, before := recordAll(), memory()
 	for i := range 2000 {
-		r.End(r.Begin(priorityqueue.Taken[int]{Key: i % 100}, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("x", 20_000)))
+		r.End(r.Begin(priorityqueue.Taken[int]{Key: i % 100}, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("x", 100_000)))
 	}
-	if kept := int(memory().HeapAlloc - before.HeapAlloc); kept > 4e6 {
+	if kept := int(memory().HeapAlloc - before.HeapAlloc); kept > 20<<20 {
 		t.Errorf("2000 runs keep %d bytes", kept)
 	}
 	runtime.KeepAlive(r)

@@ -54,7 +54,7 @@ func TestStateHasTheTimesAndResultsOfRuns(t *testing.T) {
 		wantRuns := []debugpage.Run{
 			{Start: start, Last: thirdStart, Count: 3, Causes: none, Result: "done", Took: longest},
 			// An error hides the reason for waiting, and leaves the outcome as it was passed to End.
-			{Start: now, Last: now, Count: 1, Causes: none, Result: "success", Error: "broken"},
+			{Start: now, Last: now, Count: 1, Causes: none, Result: "success", Error: "broken", Notable: true},
 			{Start: now, Last: now, Count: 1, Causes: none, Result: "requeue after 1m0s", Waiting: "Missing: no Secret"},
 			{Start: now, Last: now, Count: 1, Causes: none, Result: "requeue"},
 		}
@@ -83,7 +83,7 @@ func TestRunningObjectOutlastsFailingOnes(t *testing.T) {
 // same. Only those that changed something count as effects.
 func TestOnlyEqualWritesShareALine(t *testing.T) {
 	ForgetAuthors()
-	run := &Run{controller: "a"}
+	run := &Run{controller: "a", shown: true}
 	observe := func(write client.Write, outcome client.Outcome) {
 		write.GroupVersionKind.Kind, write.Namespace = "Pod", "ns"
 		respond := run.ObserveWrite(write)
@@ -136,7 +136,10 @@ func TestLongWaitKeepsItsCommand(t *testing.T) {
 	recorder.End(run, "success", 0, nil)
 
 	got := recorder.State().Objects[0].Runs[0].Waiting
-	expect.Equal(t, "length", len(got), maxError)
+	before, rest, _ := strings.Cut(got, "\n[")
+	gap, after, _ := strings.Cut(rest, "]\n")
+	expect.Equal(t, "length", len(before+after), maxError)
+	expect.Contains(t, "gap", gap, "bytes of this message were dropped")
 	expect.Contains(t, "start", got, "ChildNotReady: long")
 	expect.Contains(t, "end", got, command)
 }

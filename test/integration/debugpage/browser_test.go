@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package debugpage_test checks the reports of loops, and looks at the debug page with a real browser. For the page, the API
-// server is the one of package servertest.
+// Package debugpage_test checks the reports of loops, what the debug page says about the ReplicaSet
+// example, and how the page behaves in a real browser.
 package debugpage_test
 
 import (
@@ -13,7 +13,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -106,12 +105,7 @@ func browse(t *testing.T, browser string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	flags := []string{"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-		"--user-data-dir=" + t.TempDir()}
-	if os.Geteuid() == 0 {
-		flags = append(flags, "--no-sandbox")
-	}
-	cmd := exec.CommandContext(ctx, browser, append(flags, args...)...)
+	cmd := exec.CommandContext(ctx, browser, append(chromiumFlags(t), args...)...)
 	cmd.WaitDelay = time.Second
 	var complaint strings.Builder // such as "No usable sandbox"
 	cmd.Stderr = &complaint
@@ -137,13 +131,7 @@ document.querySelector('iframe').onload=e=>{
 }</script>`
 
 func TestPageInBrowser(t *testing.T) {
-	browser, err := exec.LookPath("chromium")
-	if err != nil && testing.Short() {
-		t.Skip("chromium is not installed: the debug page is not tested in a browser")
-	}
-	if err != nil {
-		t.Fatalf("install chromium, or run the short form of the tests: %v", err)
-	}
+	browser := findChromium(t)
 	address := start(t)
 	for begun := time.Now(); !strings.Contains(get(t, address), "in a loop"); time.Sleep(time.Second) {
 		if time.Since(begun) > patience {
@@ -152,7 +140,7 @@ func TestPageInBrowser(t *testing.T) {
 	}
 	const dump, time5s = "--dump-dom", "--virtual-time-budget=5000"
 	for path, wants := range map[string][]string{
-		"":                             {`<h2><a href="/debug/controllers/clock">clock</a></h2>`, `class="problem"`, "changes status.message of Pod default/web in each run", "and 22 more", "&lt;b&gt;no port", "ConfigMap"},
+		"":                             {`href="/debug/controllers/clock">clock</a></h2>`, `class="problem"`, "changes status.message of Pod default/web in each run", "and 22 more", "&lt;b&gt;no port", "ConfigMap"},
 		"clock/default/web":            {"updated Pod: status.message (own write)", "update Pod/status", "more runs like this one", "In a loop"},
 		"configmap/default/settings-7": {"&lt;b&gt;no port&lt;/b&gt;"},
 	} {

@@ -1,0 +1,63 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package history
+
+import "cmp"
+
+// maxBytes limits the size of the runs that a Recorder keeps, of all objects together.
+const maxBytes = 16 << 20
+
+// limitBytes frees memory until the runs fit into maxBytes. The objects that have not run for the
+// longest time are reduced to their latest run, which tells their state. Whole objects are dropped
+// only if that is not enough. r.mu must be held.
+func (r *Recorder[request]) limitBytes() {
+	for {
+		var total int
+		var idlest *object
+		for _, o := range r.objects {
+			total += o.runs.bytes
+			if len(o.runs.entries) > 1 && (idlest == nil || o.last.Before(idlest.last)) {
+				idlest = o
+			}
+		}
+
+		switch {
+		case total <= maxBytes:
+			return
+		case idlest != nil:
+			idlest.runs.keepLatest()
+		default:
+			r.dropObject()
+		}
+	}
+}
+
+// dropObject drops the least urgent object and, among several, the one that has not run for the
+// longest time. r.mu must be held, and there must be an object.
+func (r *Recorder[request]) dropObject() {
+	var key request
+	var least *object
+	for k, o := range r.objects {
+		if least == nil || cmp.Or(o.urgency()-least.urgency(), o.last.Compare(least.last)) < 0 {
+			key, least = k, o
+		}
+	}
+
+	delete(r.objects, key)
+	r.dropped++
+	count(&r.droppedFailing, least.runs.failing)
+}
+
+// urgency ranks the objects to keep: those that run, then those that fail, then those that wait.
+func (o *object) urgency() int {
+	switch {
+	case o.running:
+		return 3
+	case o.runs.failing:
+		return 2
+	case o.runs.waiting:
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,144 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package debugpage
+
+import (
+	_ "embed"
+	"fmt"
+	"html"
+	"net/url"
+	"strings"
+)
+
+//go:embed style.css
+var style string
+
+//go:embed refresh.js
+var refresh string
+
+// htmlWriter writes HTML. All values are escaped.
+//
+// Each element of the content that can have the focus gets an ID that is the same after a refresh.
+type htmlWriter struct {
+	strings.Builder
+	unfolded bool // folds start out open
+}
+
+func (w *htmlWriter) put(markup string, values ...string) {
+	escaped := make([]any, len(values))
+	for i, v := range values {
+		escaped[i] = html.EscapeString(plain(v))
+	}
+	fmt.Fprintf(w, markup, escaped...)
+}
+
+// link writes a text, as a link with the given ID if there is an address.
+func (w *htmlWriter) link(id, address, text string) {
+	if address == "" {
+		w.put(`<span>%s</span>`, text)
+	} else {
+		w.put(`<a id="%s" href="%s">%s</a>`, id, address, text)
+	}
+}
+
+// html renders the document for a browser.
+func (d *document) html() string {
+	w := &htmlWriter{unfolded: d.query.Has("all")}
+	w.WriteString(`<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">`)
+	w.put(`<title>%s</title>`, d.title)
+	w.WriteString(`<noscript><meta http-equiv="refresh" content="5"></noscript><style>` + style + `</style></head><body>`)
+
+	w.put(`<header><h1>%s</h1><p>`, d.title)
+	if d.up != "" {
+		w.put(`<a href="%s">Back</a> · `, d.up)
+	}
+	w.put(`<time>%s</time>`, d.updated.Local().Format("15:04:05 MST"))
+	w.put(` · <a href="%s">Text</a> · <a href="%s">JSON</a></p>`, d.query.with("format", "text"), d.query.with("format", "json"))
+	w.put(`<form action="%s" role="search"><input type="search" name="q" value="%s"`, Path, d.query.Get("q"))
+	w.WriteString(` placeholder="Name of an object" aria-label="Name of an object"><button>Search</button></form></header><main>`)
+
+	for i := range d.sections {
+		w.section(&d.sections[i])
+	}
+	w.WriteString(`</main><p id="notice" role="status"></p><script>` + refresh + `</script></body></html>`)
+	return w.String()
+}
+
+func (w *htmlWriter) section(s *section) {
+	// Only the section of a controller has a link, which sets "waiting" apart from the other one.
+	id := url.PathEscape(s.title)
+	if s.link != "" {
+		id = "controller:" + id
+	}
+
+	if s.title != "" {
+		w.WriteString(`<h2>`)
+		w.link(id, s.link, s.title)
+		w.WriteString(`</h2>`)
+	}
+	for _, f := range s.facts {
+		problem, is := strings.CutPrefix(f, "! ")
+		w.put(`<p class="%s">%s</p>`, problemClass[is], problem)
+	}
+	if len(s.rows) == 0 {
+		return
+	}
+
+	w.WriteString(`<table><thead><tr>`)
+	for i, c := range s.columns {
+		w.put(`<th style="width:%s%%"`, fmt.Sprint(c.width))
+		if c.sorted != "" {
+			w.put(` aria-sort="%s"`, c.sorted)
+		}
+		w.WriteString(`>`)
+		w.link(fmt.Sprint(id, ":", i), c.link, c.title)
+	}
+	w.WriteString(`</thead><tbody>`)
+	for i := range s.rows {
+		w.row(&s.rows[i], s.columns, id)
+	}
+	w.WriteString(`</tbody></table>`)
+
+	if s.more != "" {
+		w.WriteString(`<p>`)
+		w.link(id+":more", s.moreLink, s.more)
+		w.WriteString(`</p>`)
+	}
+}
+
+func (w *htmlWriter) row(r *row, columns []column, sectionID string) {
+	noteClass := "gap"
+	if r.cells != nil {
+		noteClass = "note"
+		w.put(`<tr class="%s">`, problemClass[r.problem])
+	}
+
+	link := r.link
+	for i, cell := range r.cells {
+		w.put(`<td data-column="%s">`, columns[i].title)
+		for n, line := range strings.Split(cell, "\n") {
+			if summary, rest, isFolded := strings.Cut(line, fold); isFolded {
+				w.fold(fmt.Sprintf("%s-%d-%d", r.id, i, n), summary, rest)
+			} else {
+				w.link(sectionID+":"+link, link, line)
+			}
+		}
+		link = ""
+	}
+
+	for _, note := range r.notes {
+		w.put(`<tr class="%s"><td colspan="%s">%s`, noteClass, fmt.Sprint(len(columns)), note)
+	}
+}
+
+func (w *htmlWriter) fold(id, summary, rest string) {
+	w.put(`<details id="%s"`, id)
+	if w.unfolded {
+		w.WriteString(` open`)
+	}
+	w.put(`><summary id="%s-summary">%s</summary>%s</details>`, id, summary, rest)
+}
+
+// problemClass is the CSS class of what is a problem.
+var problemClass = map[bool]string{true: "problem"}
