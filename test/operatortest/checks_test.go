@@ -11,7 +11,7 @@ import (
 
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/checks"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
@@ -26,8 +26,8 @@ func TestVariantsBeyondTheLimitArePrinted(t *testing.T) {
 	}
 	var operator Operator
 
-	operator.showReport(t, written.Key{}, &checks.Report{})
-	operator.showReport(t, written.Key{}, &checks.Report{BeyondLimit: 8})
+	operator.showReport(t, written.Key{}, &subject.Report{})
+	operator.showReport(t, written.Key{}, &subject.Report{BeyondLimit: 8})
 
 	printed, err := os.ReadFile(file)
 	harness.Must(t, err)

@@ -5,8 +5,11 @@ package operatortest_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/test/operatortest"
 )
@@ -19,7 +22,7 @@ func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 	}
 	// A LateTest can pretend that its deadline is near, and records failures instead of failing.
 	lateTest := &harness.LateTest{T: t}
-	options := operatortest.Options{Dir: "../../examples/operator"}
+	options := operatortest.Options{Dir: "../../examples/operator", Args: []string{"--watch-namespaces=default"}}
 	operator := operatortest.Start(lateTest, options)
 
 	// Eventually still accepts a condition that is already true, but does not wait for another.
@@ -28,12 +31,20 @@ func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 		operator.Eventually(lateTest, func() error { return errors.New("the page is empty") })
 	}
 	lateTest.Late.Store(true)
-	lateTest.WantFailure(waitTwice, "after 0s: the page is empty", "raise -timeout")
+	lateTest.WantFailure(waitTwice, deadline.ErrNear.Error()+"\nafter 0s: the page is empty")
+
+	// The failure does not blame the controller for a status that it has had no time to write.
+	site := website("unwatched")
+	site.SetNamespace("kube-public")
+	must(t, operator.Create(t.Context(), site))
+	lateTest.Late.Store(true)
+	lateTest.WantFailure(func() { operator.WaitForCondition(lateTest, site, "Ready") }, "is not Ready in generation 1: []\n")
+	expect.Equal(t, "blames the setup", strings.Contains(lateTest.Failures(), "SetupWithManager"), false)
 
 	// Start gives up too.
 	startAnother := func() { operatortest.Start(lateTest, options) }
 	lateTest.Late.Store(true)
-	lateTest.WantFailure(startAnother, "cannot start the operator", "raise -timeout")
+	lateTest.WantFailure(startAnother, deadline.ErrNear.Error()+"\ncannot start the operator")
 }
 
 // A negative WaitTimeout does not mean "no limit", so Start rejects it.

@@ -36,6 +36,7 @@ type upgradeCase struct {
 	wantHarms    []string // the arguments that the failure offers, in order
 	wantFailure  string   // a part of the failure, or "" for a pass
 	wantWarnings []string // a part of each warning
+	wantOutput   string   // any other part of the output
 }
 
 // runUpgradeCases runs each case in a new process of this test binary, so that its test can fail
@@ -77,7 +78,7 @@ func newShopRepository(t *testing.T) string {
 		// The release lacks permissions, which must fail no test, because nobody can repair a tag.
 		`[deployments], verbs: ["*"]`, `[deployments], verbs: [get]`,
 		// It stores the objects in a version that the tests do not use.
-		"storage: true", "storage: false", "v1beta1, served: true, storage: false", "v1beta1, served: true, storage: true",
+		"  storage: true", "  storage: false", "v1beta1, served: true, storage: false", "v1beta1, served: true, storage: true",
 	}}.writeManifests(t, dir)
 
 	wherry, err := filepath.Abs("../..")
@@ -148,7 +149,7 @@ func createShop(t *testing.T, operator *operatortest.Operator, name string) *uns
 
 var (
 	offeredArgument = regexp.MustCompile(`To accept this: "(.*)"`)
-	warningLine     = regexp.MustCompile(`Warning: .*`)
+	warningLine     = regexp.MustCompile(`.*Warning: .*`)
 
 	// secretValue matches the fixture's secrets, as they are and in Base64.
 	secretValue = regexp.MustCompile(`swordfish|c3dvcmRmaXNo`)
@@ -164,6 +165,7 @@ func (tc upgradeCase) checkOutput(t *testing.T, output string, err error) {
 	expect.Equal(t, "has failed", err != nil, tc.wantFailure != "")
 	expect.Equal(t, "has the line "+verdict+t.Name(), strings.Contains(output, verdict+t.Name()), true)
 	expect.Equal(t, "mentions "+tc.wantFailure, strings.Contains(output, tc.wantFailure), true)
+	expect.Equal(t, "mentions "+tc.wantOutput, strings.Contains(output, tc.wantOutput), true)
 	expect.Equal(t, "printed secret", secretValue.FindString(output), "")
 	expect.Equal(t, "looks like a crash", strings.Contains(output, "panic.go"), false)
 	expect.Equal(t, "has a data race", strings.Contains(output, "DATA RACE"), false)
@@ -180,5 +182,6 @@ func (tc upgradeCase) checkOutput(t *testing.T, output string, err error) {
 	}
 	for i, warning := range warnings {
 		expect.Contains(t, "warning", warning, tc.wantWarnings[i])
+		expect.Contains(t, "place of the warning", warning, "_test.go:")
 	}
 }

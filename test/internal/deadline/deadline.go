@@ -32,7 +32,8 @@ const (
 )
 
 // ErrNear explains that a wait was cut short by the approaching deadline.
-var ErrNear = errors.New("go test is about to time out; if the tests need more time, raise -timeout")
+var ErrNear = errors.New("go test is about to time out; if the tests need more time, raise -timeout, " +
+	"or TEST_TIMEOUT in a project's Makefile")
 
 type timedTest interface{ Deadline() (time.Time, bool) }
 
@@ -110,12 +111,13 @@ func Near() bool {
 	return b.left > 0 && b.left <= b.reserve
 }
 
-// Explain joins ErrNear to a non-nil err if the time available for waits has run out.
+// Explain puts ErrNear before a non-nil err if the time available for waits has run out, because err
+// is then likely to be a mere consequence.
 func Explain(err error) error {
 	if err == nil || !Near() || errors.Is(err, ErrNear) {
 		return err
 	}
-	return errors.Join(err, ErrNear)
+	return errors.Join(ErrNear, err)
 }
 
 // A budget describes how much time the tests have left.

@@ -52,6 +52,9 @@ func (l *LateTest) WantFailure(f func(), texts ...string) {
 	}
 }
 
+// Failures returns the failures of the latest call of WantFailure.
+func (l *LateTest) Failures() string { return l.failures.String() }
+
 // Errorf records a failure.
 func (l *LateTest) Errorf(format string, args ...any) {
 	fmt.Fprintln(&l.failures, fmt.Sprintf(format, args...))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
 const (
@@ -35,7 +36,7 @@ func (c *specCheck) countOtherObjects(ctx context.Context) int {
 
 	// The list fails if even one object cannot be converted. That should not fail the check.
 	if err := c.Running.WithOperator(func() error { return c.Client.List(ctx, &all) }); err != nil {
-		c.report.notef("CheckSpecs assumes that the object is the only one of its kind: %v", err)
+		c.report.Notef("CheckSpecs assumes that the object is the only one of its kind: %v", err)
 	}
 	return max(len(all.Items)-1, 0)
 }
@@ -43,13 +44,13 @@ func (c *specCheck) countOtherObjects(ctx context.Context) int {
 // checkCanGoOn decides whether CheckSpecs continues after the operator stayed busy both with the
 // sample's spec and with a variant. A correct operator can look like that if it polls other objects
 // of the kind. If that seems to be the case and there is time left, checkCanGoOn returns nil.
-// Otherwise it returns errNeverIdle with the likely cause.
-func (c *specCheck) checkCanGoOn(withVariant reaction) error {
+// Otherwise it returns ErrNeverIdle with the likely cause.
+func (c *specCheck) checkCanGoOn(withVariant subject.Reaction) error {
 	hasTime := time.Since(c.beganAt) < maxBusyTime && goTestLeavesAtLeast(timeToFinish)
-	if hasTime && withVariant.reconciledAmongOthers {
+	if hasTime && withVariant.ReconciledAmongOthers {
 		return nil
 	}
-	return fmt.Errorf("%w. %s", errNeverIdle, c.whyBusy())
+	return fmt.Errorf("%w. %s", subject.ErrNeverIdle, c.whyBusy())
 }
 
 // goTestLeavesAtLeast reports whether at least wait remains until go test's timeout.
@@ -62,21 +63,21 @@ func (c *specCheck) warnIfRestless(trials []*trial) {
 	// The check assumed that other objects kept the operator busy. But the metrics do not name
 	// objects, so the real cause may have been a reconcile loop on the sample.
 	if slices.ContainsFunc(trials, (*trial).wasNeverIdle) {
-		c.report.warnf("was checked while the operator was never idle, so CheckSpecs may have missed a mistake. %s", c.whyBusy())
+		c.report.Warnf("was checked while the operator was never idle, so CheckSpecs may have missed a mistake. %s", c.whyBusy())
 		return
 	}
 
 	// The metrics can also miss a loop. If two writers keep undoing each other's changes, each can be
 	// idle half of the time. Look for a loop in the operator's log as well.
-	if loop, found := c.loggedLoop(); found && c.isOfSample(loop) && !c.sample.becameQuiet {
-		c.report.warnf("is reconciled again and again. %s", describeLoop(loop))
+	if loop, found := c.loggedLoop(); found && c.isOfSample(loop) && !c.Sample.BecameQuiet {
+		c.report.Warnf("is reconciled again and again. %s", describeLoop(loop))
 	}
 }
 
 // whyBusy returns the likely reasons why the operator is never idle, with their remedies.
 func (c *specCheck) whyBusy() string {
 	var reasons []string
-	if c.otherObjects > 0 {
+	if c.OtherObjects > 0 {
 		reasons = append(reasons, "If it polls the other objects of this kind, call CheckSpecs before you create them.")
 	}
 
@@ -89,7 +90,7 @@ func (c *specCheck) whyBusy() string {
 	// concerns another object, since that loop may have ended, or if it comes from requeueing, since
 	// the log does not say why a reconciler requeues.
 	if !found || !c.isOfSample(loop) || strings.Contains(loop.Remedy, "RequeueAfter") {
-		reasons = append(reasons, busyAdvice)
+		reasons = append(reasons, subject.BusyAdvice)
 	}
 	return strings.Join(reasons, " ")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
 // wentOnBusy is the warning of a check that has not stopped for a busy operator.
@@ -38,7 +39,7 @@ func TestPolledObjects(t *testing.T) {
 		},
 		{
 			name:         "the queue is longer than a wait",
-			script:       script{polledSites: longWait + 10},
+			script:       script{polledSites: subject.LongWait + 10},
 			wantWarnings: []string{stopped},
 		},
 		{

@@ -17,10 +17,11 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// waitTimeout is a little more than longWait, so that a wait that times out needs few polls.
+// waitTimeout is a little more than LongWait, so that a wait that times out needs few polls.
 const waitTimeout = 12 * time.Second
 
 // triedAll is the note of a CheckSpecs that has skipped nothing.
@@ -46,13 +47,13 @@ type verdictCase struct {
 }
 
 // A check is checkRestart or checkSpecs.
-type check func(*testing.T, Target, *Report) error
+type check func(*testing.T, subject.Target, *subject.Report) error
 
-func checkRestart(t *testing.T, target Target, report *Report) error {
+func checkRestart(t *testing.T, target subject.Target, report *subject.Report) error {
 	return Restart(t.Context(), target, report)
 }
 
-func checkSpecs(t *testing.T, target Target, report *Report) error {
+func checkSpecs(t *testing.T, target subject.Target, report *subject.Report) error {
 	const limit = 24
 	return Specs(t.Context(), target, reflect.TypeFor[site](), limit, report)
 }
@@ -75,7 +76,7 @@ func (tc verdictCase) run(t *testing.T, run check) *scriptedOperator {
 		tc.before(o)
 	}
 
-	var report Report
+	var report subject.Report
 	err := run(t, target, &report)
 
 	switch {
@@ -99,7 +100,7 @@ func (tc verdictCase) run(t *testing.T, run check) *scriptedOperator {
 }
 
 // startWithSample starts an operator, creates the sample, and waits for its turn in the queue.
-func startWithSample(t *testing.T, s script) (*scriptedOperator, Target) {
+func startWithSample(t *testing.T, s script) (*scriptedOperator, subject.Target) {
 	if s.reconcile == nil {
 		s.reconcile = deploy
 	}
@@ -120,7 +121,7 @@ func startWithSample(t *testing.T, s script) (*scriptedOperator, Target) {
 
 	sample := s.siteNamed(sampleKey.Name)
 	sample.Spec = sampleSpec
-	target := Target{Running: o, Writes: o.writes, Client: o.cluster, StartedAt: time.Now(), Object: sampleKey}
+	target := subject.Target{Running: o, Writes: o.writes, Client: o.cluster, StartedAt: time.Now(), Object: sampleKey}
 	target.Object.Namespace = sample.Namespace
 	if s.webhook != nil {
 		target.Client = withAdmission(o.cluster, func(verb string, obj *site) error { return s.webhook(o, verb, obj) })

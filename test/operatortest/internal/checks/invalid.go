@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
@@ -19,8 +20,8 @@ import (
 // The last two arguments exclude problems of earlier objects with the same name. createdAt is when
 // this object was created, and earlierFailures is how many errors had been logged for the name by
 // then.
-func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, createdAt time.Time, earlierFailures int) error {
-	rejected, err := c.rejectedChildren(ctx, now.snapshot, createdAt)
+func (c *specCheck) checkChildrenAreValid(ctx context.Context, now subject.Reaction, createdAt time.Time, earlierFailures int) error {
+	rejected, err := c.rejectedChildren(ctx, now.Snapshot, createdAt)
 	if err != nil {
 		return err
 	}
@@ -33,10 +34,10 @@ func (c *specCheck) checkChildrenAreValid(ctx context.Context, now reaction, cre
 
 // rejectedChildren describes each child that the API server has rejected since createdAt and that
 // is still missing. The result is sorted, so that every run reports the same child first.
-func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdAt time.Time) ([]string, error) {
+func (c *specCheck) rejectedChildren(ctx context.Context, now subject.Snapshot, createdAt time.Time) ([]string, error) {
 	var rejected []string
-	for rejection, lastSeen := range now.writes.Rejections {
-		_, sampleHadIt := c.sample.writes.Rejections[rejection]
+	for rejection, lastSeen := range now.Writes.Rejections {
+		_, sampleHadIt := c.Sample.Writes.Rejections[rejection]
 		if sampleHadIt || lastSeen.Before(createdAt) {
 			continue // this variant is not the cause
 		}
@@ -50,7 +51,7 @@ func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdA
 		// If an invalid child used generateName, there is no name under which to look for a successful
 		// retry, so always report it.
 		hasGeneratedName := child.Name == "" && !rejection.Malformed
-		if hasGeneratedName || c.isMissing(ctx, child, lastSeen, now.writes) {
+		if hasGeneratedName || c.isMissing(ctx, child, lastSeen, now.Writes) {
 			rejected = append(rejected, fmt.Sprintf("%s: %s", child, rejection.Causes))
 		}
 	}
@@ -64,7 +65,7 @@ func (c *specCheck) rejectedChildren(ctx context.Context, now snapshot, createdA
 // field.
 func (c *specCheck) isMissing(ctx context.Context, child written.Key, rejectedAt time.Time, writes written.State) bool {
 	if child.Name != "" {
-		stored, err := c.get(ctx, child)
+		stored, err := c.Get(ctx, child)
 		return err == nil && stored == nil
 	}
 

@@ -13,6 +13,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
 // namelessWrite matches the errors that package keep and the client return for a child without a
@@ -45,7 +46,7 @@ type namelessFinding struct {
 // checkChildrenHaveNames returns an error if the variant leaves a child without a name or a
 // namespace. This needs a separate check, because the request is never sent and so never reaches
 // the audit log. earlierFailures is the number of errors logged before the variant was created.
-func (c *specCheck) checkChildrenHaveNames(ctx context.Context, now reaction, earlierFailures int) error {
+func (c *specCheck) checkChildrenHaveNames(ctx context.Context, now subject.Reaction, earlierFailures int) error {
 	finding, err := c.findNameless(ctx, now, earlierFailures)
 	if err != nil {
 		return err
@@ -55,7 +56,7 @@ func (c *specCheck) checkChildrenHaveNames(ctx context.Context, now reaction, ea
 	case staysNameless:
 		return fmt.Errorf("a child is invalid: %s", finding.text)
 	case mayStayNameless:
-		c.report.warnf("may lack a child if an optional field is left out: %s", finding.text)
+		c.report.Warnf("may lack a child if an optional field is left out: %s", finding.text)
 	case gotNameLater:
 		c.toleratesNameless = true
 	}
@@ -63,27 +64,27 @@ func (c *specCheck) checkChildrenHaveNames(ctx context.Context, now reaction, ea
 }
 
 // findNameless looks for an error about a nameless child, first in the status and then in the log.
-func (c *specCheck) findNameless(ctx context.Context, now reaction, earlierFailures int) (namelessFinding, error) {
-	sampleHasIt := namelessWrite.MatchString(c.sample.status().String()) || namelessWrite.MatchString(c.sample.lastingError)
+func (c *specCheck) findNameless(ctx context.Context, now subject.Reaction, earlierFailures int) (namelessFinding, error) {
+	sampleHasIt := namelessWrite.MatchString(c.Sample.Status().String()) || namelessWrite.MatchString(c.Sample.LastingError)
 	if sampleHasIt {
 		return namelessFinding{}, nil // this variant is not the cause
 	}
 
 	// keep.Status reports such an error in a condition.
-	stalled := apimeta.FindStatusCondition(now.status().conditions, "Stalled")
-	if now.status().isTrue("Stalled") && namelessWrite.MatchString(stalled.Message) {
+	stalled := apimeta.FindStatusCondition(now.Status().Conditions, "Stalled")
+	if now.Status().IsTrue("Stalled") && namelessWrite.MatchString(stalled.Message) {
 		return namelessFinding{verdict: staysNameless, text: stalled.Message}, nil
 	}
 
 	// Other operators only return the error. Wait for the log, which lags behind the metrics.
-	if now.failed {
-		isLogged := func(snapshot) bool { return namelessWrite.MatchString(c.failures().Latest) }
-		if _, err := c.waitAtMost(ctx, shortWait, "a reconcile has failed", isLogged); err != nil {
+	if now.Failed {
+		isLogged := func(subject.Snapshot) bool { return namelessWrite.MatchString(c.Failures().Latest) }
+		if _, err := c.WaitAtMost(ctx, subject.ShortWait, "a reconcile has failed", isLogged); err != nil {
 			return namelessFinding{}, err
 		}
 	}
 
-	logged := c.failures().Latest
+	logged := c.Failures().Latest
 	switch {
 	case !namelessWrite.MatchString(logged):
 		return namelessFinding{}, nil
@@ -95,18 +96,18 @@ func (c *specCheck) findNameless(ctx context.Context, now reaction, earlierFailu
 }
 
 // judgeTerminalError judges a nameless-child error that the operator does not retry. Because a
-// later event may still supply the name, it gives the object longWait to become ready.
+// later event may still supply the name, it gives the object LongWait to become ready.
 func (c *specCheck) judgeTerminalError(ctx context.Context, earlierFailures int) (namelessFinding, error) {
-	sample := c.sample.status()
-	isReady := func(now snapshot) bool { return now.isReady(sample) }
-	last, err := c.waitAtMost(ctx, longWait, "a reconcile has failed", isReady)
+	sample := c.Sample.Status()
+	isReady := func(now subject.Snapshot) bool { return now.IsReady(sample) }
+	last, err := c.WaitAtMost(ctx, subject.LongWait, "a reconcile has failed", isReady)
 	if err != nil {
-		return namelessFinding{}, ignoreTolerable(err) // a wait that was cut short proves nothing
+		return namelessFinding{}, subject.IgnoreTolerable(err) // a wait that was cut short proves nothing
 	}
 
-	latest := c.failures()
+	latest := c.Failures()
 	isOfThisVariant := latest.Count != earlierFailures
-	canExpectReadiness := sample.showsProgress() && !sample.isKnownUnready() && !c.staysUnready
+	canExpectReadiness := sample.ShowsProgress() && !sample.IsKnownUnready() && !c.staysUnready
 	switch {
 	case !isOfThisVariant, !namelessWrite.MatchString(latest.Latest):
 		return namelessFinding{}, nil
@@ -121,8 +122,8 @@ func (c *specCheck) judgeTerminalError(ctx context.Context, earlierFailures int)
 
 // judgeRetriedError judges a nameless-child error that the operator retries. The error counts only
 // if it persists, because the name may come from a status that is filled in a moment later.
-func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namelessFinding, error) {
-	lasting, err := c.lastingError(ctx, now.snapshot)
+func (c *specCheck) judgeRetriedError(ctx context.Context, now subject.Reaction) (namelessFinding, error) {
+	lasting, err := c.LastingError(ctx, now.Snapshot)
 	if err != nil {
 		return namelessFinding{}, err
 	}
@@ -133,18 +134,18 @@ func (c *specCheck) judgeRetriedError(ctx context.Context, now reaction) (namele
 		return namelessFinding{}, nil
 	}
 
-	// lastingError may have seen another object's success, so watch this object's own errors.
+	// LastingError may have seen another object's success, so watch this object's own errors.
 	keepsFailing, err := c.failsTwiceMore(ctx)
 	if err != nil {
 		return namelessFinding{}, err
 	}
 
-	// As with lastingError, an error without any text does not count.
-	latest := c.failures().Latest
+	// As with LastingError, an error without any text does not count.
+	latest := c.Failures().Latest
 	switch {
 	case keepsFailing && latest != "":
 		return findingForLasting(latest), nil
-	case now.failed:
+	case now.Failed:
 		return namelessFinding{verdict: gotNameLater}, nil
 	default:
 		return namelessFinding{}, nil // the logged error was an earlier variant's
@@ -160,26 +161,26 @@ func findingForLasting(text string) namelessFinding {
 	return namelessFinding{verdict: staysNameless, text: text}
 }
 
-// failsTwiceMore reports whether a reconcile of the object fails during longWait, and again
-// afterwards. It reports false if WaitTimeout cuts a wait short. It is slower than lastingError,
+// failsTwiceMore reports whether a reconcile of the object fails during LongWait, and again
+// afterwards. It reports false if WaitTimeout cuts a wait short. It is slower than LastingError,
 // but is not fooled by another object's success or by a slow first retry.
-func (o observer) failsTwiceMore(ctx context.Context) (bool, error) {
+func (c *specCheck) failsTwiceMore(ctx context.Context) (bool, error) {
 	const problem = "its reconciles keep failing"
 
-	atStart := o.failures().Count
-	if err := o.pause(ctx, longWait, problem); err != nil {
-		return false, ignoreTolerable(err)
+	atStart := c.Failures().Count
+	if err := c.Pause(ctx, subject.LongWait, problem); err != nil {
+		return false, subject.IgnoreTolerable(err)
 	}
-	afterPause := o.failures().Count
+	afterPause := c.Failures().Count
 	if afterPause == atStart {
 		return false, nil
 	}
 
 	// The backoff doubles, so the next retry can take as long as all earlier waits combined.
-	hasFailedAgain := func(snapshot) bool { return o.failures().Count > afterPause }
-	last, err := o.waitAtMost(ctx, 3*longWait, problem, hasFailedAgain)
+	hasFailedAgain := func(subject.Snapshot) bool { return c.Failures().Count > afterPause }
+	last, err := c.WaitAtMost(ctx, 3*subject.LongWait, problem, hasFailedAgain)
 	if err != nil {
-		return false, ignoreTolerable(err)
+		return false, subject.IgnoreTolerable(err)
 	}
 	return hasFailedAgain(last), nil
 }

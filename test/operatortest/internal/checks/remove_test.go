@@ -16,7 +16,7 @@ import (
 func TestStuckDeletion(t *testing.T) {
 	stuck := fails("the cleanup has failed")
 	slowCleanup := func(_ *scriptedOperator, s *site) error {
-		if time.Since(s.DeletionTimestamp.Time) < 7*time.Second { // more than longWait
+		if time.Since(s.DeletionTimestamp.Time) < 7*time.Second { // more than LongWait
 			return errors.New("not yet")
 		}
 		return nil

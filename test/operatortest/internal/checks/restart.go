@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
@@ -18,22 +19,21 @@ const UnstableAdvice = "Look for the time, a random value or the order of a map.
 // Restart implements CheckRestart. It restarts the operator and compares what the old and the new
 // process wrote. If a field changed, it restarts the operator again, and returns an error if that
 // field changes a second time. Warnings and notes go into report.
-func Restart(ctx context.Context, target Target, report *Report) error {
-	o := newObserver(ctx, target)
-	sample, err := o.awaitSample(ctx, report)
+func Restart(ctx context.Context, target subject.Target, report *subject.Report) error {
+	object, err := subject.Await(ctx, target, report)
 	if err != nil {
 		return err
 	}
-	c := restartCheck{observer: o, report: report, sample: sample.status()}
+	c := restartCheck{Subject: object, report: report}
 
 	afterFirst, err := c.restartOperator(ctx)
 	if err != nil {
 		return err
 	}
-	if err := checkExceptions(target.Except, afterFirst.writes); err != nil {
+	if err := checkExceptions(target.Except, afterFirst.Writes); err != nil {
 		return err
 	}
-	firstChanges, err := c.changesBetween(ctx, sample.writes, afterFirst.writes)
+	firstChanges, err := c.changesBetween(ctx, c.Sample.Writes, afterFirst.Writes)
 	if err != nil {
 		return err
 	}
@@ -47,32 +47,31 @@ func Restart(ctx context.Context, target Target, report *Report) error {
 	if err != nil {
 		return err
 	}
-	secondChanges, err := c.changesBetween(ctx, afterFirst.writes, afterSecond.writes)
+	secondChanges, err := c.changesBetween(ctx, afterFirst.Writes, afterSecond.Writes)
 	if err != nil {
 		return err
 	}
 
 	unstable := changedAgain(firstChanges, secondChanges)
 	if len(unstable) == 0 {
-		report.notef("Only the first of two restarts changed\n%s", written.Describe(firstChanges))
+		report.Notef("Only the first of two restarts changed\n%s", written.Describe(firstChanges))
 		return nil
 	}
 	return fmt.Errorf("each restart of the operator changes\n%s\n%s\nIf that is intended, call: %s",
-		written.Describe(unstable), UnstableAdvice, target.callWith("CheckRestart", exceptionsFor(unstable)...))
+		written.Describe(unstable), UnstableAdvice, callWith(target, "CheckRestart", exceptionsFor(unstable)...))
 }
 
 // restartCheck holds the state shared by the steps of Restart.
 type restartCheck struct {
-	observer
-	report *Report
-	sample status // the object's status before the first restart
+	*subject.Subject
+	report *subject.Report
 }
 
 // restartOperator replaces the operator's process, waits until the new one has finished
 // reconciling, and returns the resulting state.
-func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
+func (c restartCheck) restartOperator(ctx context.Context) (subject.Snapshot, error) {
 	if err := c.Running.StopOperator(); err != nil {
-		return snapshot{}, err
+		return subject.Snapshot{}, err
 	}
 
 	// Wait for the next second. Most timestamps are in whole seconds, so the new process could
@@ -80,17 +79,17 @@ func (c restartCheck) restartOperator(ctx context.Context) (snapshot, error) {
 	nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
 	time.Sleep(time.Until(nextSecond))
 	if err := c.Running.RestartOperator(ctx); err != nil {
-		return snapshot{}, err
+		return subject.Snapshot{}, err
 	}
 
-	after, err := c.settleOnSample(ctx, snapshot{}, afterRestart, c.sample)
+	after, err := c.SettleOnSample(ctx, subject.Snapshot{}, subject.AfterRestart, c.Sample.Status())
 	if err != nil {
-		return snapshot{}, fmt.Errorf("after a restart: %w", err)
+		return subject.Snapshot{}, fmt.Errorf("after a restart: %w", err)
 	}
-	if !after.reconciled {
-		c.report.warnf("was not reconciled after a restart, so CheckRestart has not checked its children. Check the controller's predicates.")
+	if !after.Reconciled {
+		c.report.Warnf("was not reconciled after a restart, so CheckRestart has not checked its children. Check the controller's predicates.")
 	}
-	return after.snapshot, nil
+	return after.Snapshot, nil
 }
 
 // changesBetween returns the fields that the operator changed between two states, apart from those
@@ -104,7 +103,7 @@ func (c restartCheck) changesBetween(ctx context.Context, before, after written.
 
 		// Ignore objects that are gone, because some operators create one at startup to test a permission
 		// and then delete it.
-		stored, err := c.getChild(ctx, field.Key)
+		stored, err := c.GetChild(ctx, field.Key)
 		if err != nil {
 			return nil, err
 		}

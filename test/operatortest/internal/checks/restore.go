@@ -7,6 +7,7 @@ import (
 	"context"
 	"reflect"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
@@ -16,12 +17,12 @@ import (
 // Usually the check has deleted the object by now. If it stopped early, the object may still exist,
 // either with its original spec or with that of last, the most recent variant.
 func (c *specCheck) restore(ctx context.Context, last variants.Variant) error {
-	now, err := c.observe(ctx)
+	now, err := c.Observe(ctx)
 	if err != nil {
 		return err
 	}
 
-	hasOwnSpec := !now.isGone() && reflect.DeepEqual(now.obj.Object["spec"], c.ownSpec.Spec)
+	hasOwnSpec := !now.IsGone() && reflect.DeepEqual(now.Obj.Object["spec"], c.ownSpec.Spec)
 	if !hasOwnSpec {
 		return c.replaceWithSample(ctx, last)
 	}
@@ -40,25 +41,25 @@ func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Vari
 		return err
 	}
 
-	before, err := c.observe(ctx)
+	before, err := c.Observe(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.create(ctx, c.ownSpec.Spec, before.writes); err != nil {
+	if err := c.Create(ctx, c.ownSpec.Spec, before.Writes); err != nil {
 		return err
 	}
-	if _, err := c.settleOnSample(ctx, before, untilComplete, c.sample.status()); err != nil {
+	if _, err := c.SettleOnSample(ctx, before, subject.UntilComplete, c.Sample.Status()); err != nil {
 		return err
 	}
 
-	_, err = c.waitUntil(ctx, "it was created again with its own spec, but is not ready", c.hasRecovered)
-	if !isTolerable(err) {
+	_, err = c.WaitUntil(ctx, "it was created again with its own spec, but is not ready", c.hasRecovered)
+	if !subject.IsTolerable(err) {
 		return err
 	}
 
 	// Continue anyway, because the variants can still reveal a panic or an invalid child.
 	c.staysUnready = true
-	c.report.warnf("is not as before CheckSpecs: %v. If the test sets a child's status by hand, "+
+	c.report.Warnf("is not as before CheckSpecs: %v. If the test sets a child's status by hand, "+
 		"set it again for each new child, from a goroutine.", err)
 	return nil
 }
@@ -66,14 +67,14 @@ func (c *specCheck) replaceWithSample(ctx context.Context, current variants.Vari
 // hasRecovered reports whether the object exists, is not being deleted, and is ready. Readiness is
 // not required if the sample was unready to begin with, or if an earlier replacement never became
 // ready.
-func (c *specCheck) hasRecovered(now snapshot) bool {
-	if now.isGone() || now.obj.GetDeletionTimestamp() != nil {
+func (c *specCheck) hasRecovered(now subject.Snapshot) bool {
+	if now.IsGone() || now.Obj.GetDeletionTimestamp() != nil {
 		return false
 	}
 
-	sample := c.sample.status()
-	if sample.isKnownUnready() || c.staysUnready {
+	sample := c.Sample.Status()
+	if sample.IsKnownUnready() || c.staysUnready {
 		return true
 	}
-	return now.isReady(sample)
+	return now.IsReady(sample)
 }

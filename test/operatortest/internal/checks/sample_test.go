@@ -8,11 +8,13 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
 // awaitSampleOnly is the first step of both checks.
-func awaitSampleOnly(t *testing.T, target Target, report *Report) error {
-	_, err := newObserver(t.Context(), target).awaitSample(t.Context(), report)
+func awaitSampleOnly(t *testing.T, target subject.Target, report *subject.Report) error {
+	_, err := subject.Await(t.Context(), target, report)
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
 // CheckSpecs skips the remaining updates only for an operator that seems to ignore all of them.
@@ -20,7 +21,7 @@ func TestIgnoresUpdates(t *testing.T) {
 	var (
 		ignored    = &trial{update: outcome{stored: true}}
 		reconciled = &trial{update: outcome{stored: true, reconciled: true}}
-		rejected   = &trial{update: outcome{rejection: errRejected}}
+		rejected   = &trial{update: outcome{rejection: subject.ErrRejected}}
 	)
 	tests := map[string]struct {
 		trials []*trial
@@ -80,7 +81,7 @@ func TestWhatIsTried(t *testing.T) {
 
 // A variant beyond the limit is named, and is not tried.
 func TestLimitOfVariants(t *testing.T) {
-	checkThree := func(t *testing.T, target Target, report *Report) error {
+	checkThree := func(t *testing.T, target subject.Target, report *subject.Report) error {
 		return Specs(t.Context(), target, reflect.TypeFor[site](), 3, report)
 	}
 

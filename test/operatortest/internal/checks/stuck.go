@@ -5,14 +5,11 @@ package checks
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
-
-// wholeTimeout is a poll limit so high that only WaitTimeout ends the wait.
-const wholeTimeout = math.MaxInt
 
 // A deletion describes an object that CheckSpecs deleted: which generated spec it had, and whether
 // it was ready at that moment.
@@ -32,8 +29,8 @@ func (d deletion) shouldFinish() bool {
 type stuckDeletion struct {
 	deletion
 	finalizers []string
-	status     status // just before their removal
-	removalErr error  // why the check could not remove them, or nil
+	status     subject.Status // just before their removal
+	removalErr error          // why the check could not remove them, or nil
 }
 
 // remedy describes what the check did about d.
@@ -49,10 +46,10 @@ func (d stuckDeletion) remedy() string {
 // never finish. The limit therefore shrinks once similar deletions have become stuck.
 func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 	if isAlwaysStuck(stuck) {
-		return mediumWait // enough to see a panic in the cleanup
+		return subject.MediumWait // enough to see a panic in the cleanup
 	}
 	if !d.shouldFinish() {
-		return longWait
+		return subject.LongWait
 	}
 
 	// Ready and unready objects each get the whole timeout once. Only a stuck ready object causes a
@@ -60,10 +57,10 @@ func cleanupLimit(d deletion, stuck []stuckDeletion) int {
 	// got stuck earlier.
 	for _, earlier := range stuck {
 		if earlier.shouldFinish() && earlier.wasReady == d.wasReady {
-			return longWait
+			return subject.LongWait
 		}
 	}
-	return wholeTimeout
+	return subject.WholeTimeout
 }
 
 // isAlwaysStuck reports whether a deletion got stuck even for a ready object with its original
@@ -79,10 +76,10 @@ func (c *specCheck) reportStuckDeletions() {
 	for _, d := range c.stuck {
 		if d.wasReady {
 			ofReady = append(ofReady, d)
-			c.report.notef("CheckSpecs %s of the object %s, which was ready. "+
+			c.report.Notef("CheckSpecs %s of the object %s, which was ready. "+
 				"This is not a failure, but see the warning about the cleanup.", d.remedy(), d.variant.Name)
 		} else {
-			c.report.notef("CheckSpecs %s of the object %s, which was not ready. "+
+			c.report.Notef("CheckSpecs %s of the object %s, which was not ready. "+
 				"This is not a failure: CheckSpecs was only cleaning up after itself.", d.remedy(), d.variant.Name)
 		}
 	}
@@ -94,6 +91,6 @@ func (c *specCheck) reportStuckDeletions() {
 	if len(ofReady) > 1 {
 		others = fmt.Sprintf(" That happened %d times in all; go test -v lists them.", len(ofReady))
 	}
-	c.report.warnf("%s was ready, but its deletion did not finish, so CheckSpecs %s %q.%s Check the cleanup: %s",
+	c.report.Warnf("%s was ready, but its deletion did not finish, so CheckSpecs %s %q.%s Check the cleanup: %s",
 		first.variant.Name, first.remedy(), first.finalizers, others, first.status)
 }

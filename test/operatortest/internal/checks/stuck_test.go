@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
@@ -23,12 +24,12 @@ func TestCleanupLimit(t *testing.T) {
 		deletion    deletion
 		want        int
 	}{
-		"a ready object":               {deletion: readyChange, want: wholeTimeout},
-		"an omission":                  {deletion: unreadyOmission, want: wholeTimeout},
-		"an invented value that waits": {deletion: unreadyChange, want: longWait},
-		"after a stuck ready object":   {stuckBefore: []stuckDeletion{{deletion: readyChange}}, deletion: readyChange, want: longWait},
-		"after a stuck unready object": {stuckBefore: []stuckDeletion{{deletion: unreadyOmission}}, deletion: readyChange, want: wholeTimeout},
-		"after a stuck sample":         {stuckBefore: []stuckDeletion{{deletion: readySample}}, deletion: readyChange, want: mediumWait},
+		"a ready object":               {deletion: readyChange, want: subject.WholeTimeout},
+		"an omission":                  {deletion: unreadyOmission, want: subject.WholeTimeout},
+		"an invented value that waits": {deletion: unreadyChange, want: subject.LongWait},
+		"after a stuck ready object":   {stuckBefore: []stuckDeletion{{deletion: readyChange}}, deletion: readyChange, want: subject.LongWait},
+		"after a stuck unready object": {stuckBefore: []stuckDeletion{{deletion: unreadyOmission}}, deletion: readyChange, want: subject.WholeTimeout},
+		"after a stuck sample":         {stuckBefore: []stuckDeletion{{deletion: readySample}}, deletion: readyChange, want: subject.MediumWait},
 	}
 	for name, tc := range tests {
 		expect.Equal(t, name, cleanupLimit(tc.deletion, tc.stuckBefore), tc.want)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
@@ -34,11 +35,11 @@ func (s summary) tried() int {
 
 // reportRejections counts the rejected variants in report, and adds a note with the reason for
 // each.
-func (s summary) reportRejections(report *Report) {
+func (s summary) reportRejections(report *subject.Report) {
 	for _, t := range s.trials {
 		if t.wasRejected() {
 			report.Rejected++
-			report.notef("%s %s: %v (this is not a failure: CheckSpecs skips the variant)",
+			report.Notef("%s %s: %v (this is not a failure: CheckSpecs skips the variant)",
 				RejectedPrefix, t.variant.Name, t.creation.rejection)
 		}
 	}

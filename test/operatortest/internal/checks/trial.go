@@ -5,10 +5,16 @@ package checks
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/variants"
 )
 
@@ -32,8 +38,8 @@ type outcome struct {
 
 // storedOutcome returns the outcome for a variant that the API server accepted, given the state
 // before the write and the operator's reaction to it.
-func storedOutcome(before snapshot, after reaction) outcome {
-	return outcome{stored: true, reconciled: after.reconciled, changedChild: after.writes.Changes != before.writes.Changes}
+func storedOutcome(before subject.Snapshot, after subject.Reaction) outcome {
+	return outcome{stored: true, reconciled: after.Reconciled, changedChild: after.Writes.Changes != before.Writes.Changes}
 }
 
 // newTrials returns a trial for each of the first limit variants.
@@ -77,13 +83,13 @@ func (t *trial) needsCreation() bool {
 // react, and reverts the spec. Unless it returns an error, the object ends up equivalent to the
 // sample, ready for the next variant.
 func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome, error) {
-	before, err := c.observe(ctx)
+	before, err := c.Observe(ctx)
 	if err != nil {
 		return outcome{}, err
 	}
 
-	changed, err := c.setSpec(ctx, before.obj, v.Spec)
-	if errors.Is(err, errRejected) {
+	changed, err := c.setSpec(ctx, before.Obj, v.Spec)
+	if errors.Is(err, subject.ErrRejected) {
 		return outcome{rejection: err}, nil
 	}
 	if err != nil {
@@ -93,10 +99,10 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 		return outcome{}, nil // a defaulting webhook restored the omitted value
 	}
 
-	after, err := c.settle(ctx, before, untilReconciled, c.sample.status())
-	if isTimeout(err) && before.activity.Busy {
+	after, err := c.Settle(ctx, before, subject.UntilReconciled, c.Sample.Status())
+	if subject.IsTimeout(err) && before.Activity.Busy {
 		// The operator was already busy before the update, so v is not the cause.
-		return outcome{}, fmt.Errorf("%w: %w", errNeverIdle, err)
+		return outcome{}, fmt.Errorf("%w: %w", subject.ErrNeverIdle, err)
 	}
 	if err != nil {
 		return outcome{}, err
@@ -110,29 +116,29 @@ func (c *specCheck) tryUpdate(ctx context.Context, v variants.Variant) (outcome,
 // changeBack reverts the object from v's spec to the sample's. If the change cannot be undone, as
 // with an enlarged volume, or the object does not become ready again, it deletes and recreates the
 // object. It reports whether the operator stayed busy with both specs.
-func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant reaction) (neverIdle bool, err error) {
-	changed, err := c.setSpec(ctx, withVariant.obj, c.ownSpec.Spec)
-	if err != nil && !errors.Is(err, errRejected) {
+func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVariant subject.Reaction) (neverIdle bool, err error) {
+	changed, err := c.setSpec(ctx, withVariant.Obj, c.ownSpec.Spec)
+	if err != nil && !errors.Is(err, subject.ErrRejected) {
 		return false, fmt.Errorf("after the change back: %w", err)
 	}
 	if !changed {
 		return false, c.replaceWithSample(ctx, v)
 	}
 
-	after, err := c.settleOnSample(ctx, withVariant.snapshot, untilComplete, c.sample.status())
+	after, err := c.SettleOnSample(ctx, withVariant.Snapshot, subject.UntilComplete, c.Sample.Status())
 	if err != nil {
 		return false, fmt.Errorf("after the change back: %w", err)
 	}
 
 	// Staying busy after one change may just mean a long rollout. Staying busy after both suggests
 	// that the operator never stops.
-	neverIdle = withVariant.neverIdle && after.neverIdle
+	neverIdle = withVariant.NeverIdle && after.NeverIdle
 	if neverIdle {
 		if err := c.checkCanGoOn(withVariant); err != nil {
 			return neverIdle, err
 		}
 	}
-	if !c.hasRecovered(after.snapshot) {
+	if !c.hasRecovered(after.Snapshot) {
 		return neverIdle, c.replaceWithSample(ctx, c.ownSpec)
 	}
 	return neverIdle, nil
@@ -141,31 +147,31 @@ func (c *specCheck) changeBack(ctx context.Context, v variants.Variant, withVari
 // tryCreation tries v as a new object. It creates the object, waits for the operator to react, and
 // deletes it again. If v only omits fields, it also checks that the children are valid.
 func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcome, error) {
-	before, err := c.observe(ctx)
+	before, err := c.Observe(ctx)
 	if err != nil {
 		return outcome{}, err
 	}
 
 	createdAt := time.Now()
-	earlierFailures := c.failures().Count
-	err = c.create(ctx, v.Spec, before.writes)
-	if errors.Is(err, errRejected) {
+	earlierFailures := c.Failures().Count
+	err = c.Create(ctx, v.Spec, before.Writes)
+	if errors.Is(err, subject.ErrRejected) {
 		return outcome{rejection: err}, nil
 	}
 	if err != nil {
 		return outcome{}, err
 	}
 
-	quiet := untilReconciled
+	quiet := subject.UntilReconciled
 	if v.OnlyOmits {
-		quiet = untilComplete
+		quiet = subject.UntilComplete
 	}
-	after, err := c.settle(ctx, before, quiet, c.sample.status())
+	after, err := c.Settle(ctx, before, quiet, c.Sample.Status())
 	if err != nil {
 		return outcome{}, err
 	}
 	result := storedOutcome(before, after)
-	result.neverIdle = after.neverIdle && c.sample.neverIdle
+	result.neverIdle = after.NeverIdle && c.Sample.NeverIdle
 	if result.neverIdle {
 		if err := c.checkCanGoOn(after); err != nil {
 			return result, err
@@ -180,4 +186,24 @@ func (c *specCheck) tryCreation(ctx context.Context, v variants.Variant) (outcom
 		}
 	}
 	return result, c.remove(ctx, v)
+}
+
+// setSpec replaces the spec of the object, and reports whether the stored spec has changed. current
+// is the object as it was last read.
+func (c *specCheck) setSpec(ctx context.Context, current *unstructured.Unstructured, spec any) (changed bool, err error) {
+	if current == nil {
+		return false, nil // the operator deleted the object, as some do with finished ones
+	}
+
+	// Use a JSON patch: a merge patch keeps omitted fields, and an update could hit a conflict.
+	data, err := json.Marshal([]map[string]any{{"op": "add", "path": "/spec", "value": spec}})
+	if err != nil {
+		return false, err
+	}
+	patched := current.DeepCopy()
+	err = c.Write(ctx, func() error { return c.Client.Patch(ctx, patched, client.RawPatch(types.JSONPatchType, data)) })
+	if err != nil {
+		return false, err
+	}
+	return patched.GetGeneration() != current.GetGeneration(), nil
 }

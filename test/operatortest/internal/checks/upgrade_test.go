@@ -11,21 +11,23 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/upgrade"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
 // upgradeTo returns a check that replaces the operator's reconciler and predicate with those of next.
 func upgradeTo(next script) check {
-	return func(t *testing.T, target Target, report *Report) error {
+	return func(t *testing.T, target subject.Target, report *subject.Report) error {
 		o := target.Running.(*scriptedOperator)
 		o.cluster.Scheme().AddKnownTypes(corev1.SchemeGroupVersion, &corev1.Secret{}, &corev1.SecretList{})
 		o.versions = nil // their schema has no status
 		target.Running = restartingOperator{o}
-		upgrade := func(ctx context.Context) error {
+		replace := func(ctx context.Context) error {
 			o.reconcile, o.ignores = next.reconcile, next.ignores
 			return target.Running.RestartOperator(ctx)
 		}
-		return Upgrade(t.Context(), target, []written.Key{target.Object}, upgrade, report)
+		return upgrade.Check(t.Context(), target, []written.Key{target.Object}, replace, report)
 	}
 }
 
@@ -36,12 +38,14 @@ func (o restartingOperator) RestartOperator(ctx context.Context) error {
 	return errors.Join(o.StopOperator(), o.scriptedOperator.RestartOperator(ctx))
 }
 
-// Upgrade must not pass just because the earlier release's status and children are still there.
+// CheckUpgrade must not pass just because the earlier release's status and children are still there.
+// This test of package upgrade is here because it shares the scripted operator.
 func TestUpgradeVerdicts(t *testing.T) {
 	const compared = `compared 1 of the test's objects and 1 of the operator's`
 	const notSearched = "was not checked for abandoned children"
 	neverReady := script{reconcile: inOrder(deploysWithoutStatus, reportsUnready)}
 	childless := script{reconcile: reports("Ready", metav1.ConditionTrue, "")}
+	external := script{reconcile: withFinalizer(childless.reconcile, doesNothing)}
 	statusless := script{reconcile: deploysWithoutStatus}
 
 	for _, tc := range []struct {
@@ -73,6 +77,7 @@ func TestUpgradeVerdicts(t *testing.T) {
 		{script{reconcile: panics}, verdictCase{name: "panic", wantFailure: "a reconciler has panicked"}},
 		{neverReady, verdictCase{name: "never ready", script: neverReady, wantWarnings: []string{"is not ready"}, wantNote: compared}},
 		{childless, verdictCase{name: "no children", script: childless, wantWarnings: []string{"has no children"}}},
+		{external, verdictCase{name: "no children, but an external resource", script: external}},
 		{statusless, verdictCase{name: "no status", script: statusless, wantNote: compared}},
 		{
 			script{reconcile: deploysWithoutStatus, ignores: always},

@@ -23,6 +23,15 @@ spec:
   - {name: v1beta1, served: true, storage: false, subresources: {status: {}}, schema: *schema}
   # more versions
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: carts.example.com}
+spec:
+  group: example.com
+  names: {kind: Cart, plural: carts}
+  scope: Namespaced
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata: {namespace: shop-system, name: operator}
@@ -56,7 +65,7 @@ spec:
       containers:
       - name: manager
         image: operator
-        env: [{name: CHANGES, value: ""}]
+        env: [{name: CHANGES, value: ""}, {name: PROVIDER_URL, value: "https://provider.invalid"}]
 ---
 apiVersion: v1
 kind: Secret

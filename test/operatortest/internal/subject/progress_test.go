@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package subject
 
 import (
 	"testing"
@@ -22,8 +22,8 @@ func TestWhenWaitingIsFutile(t *testing.T) {
 
 		wantFutileAt int
 	}{
-		"the change is ignored":              {wantFutileAt: longWait},
-		"a loop of quick reconciles":         {busy: true, pollsPerReconcile: 1, wantFutileAt: longWait},
+		"the change is ignored":              {wantFutileAt: LongWait},
+		"a loop of quick reconciles":         {busy: true, pollsPerReconcile: 1, wantFutileAt: LongWait},
 		"each reconcile dials for 2 seconds": {busy: true, pollsPerReconcile: 40, wantFutileAt: loopPolls},
 		"each reconcile dials for 5 seconds": {busy: true, pollsPerReconcile: 100, wantFutileAt: loopReconciles * 100},
 		"each slow reconcile adds a child":   {busy: true, pollsPerReconcile: 40, eachWrites: true, wantFutileAt: never},
@@ -32,16 +32,16 @@ func TestWhenWaitingIsFutile(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			const pollsInAMinute = 1200
-			work := newProgress(snapshot{}, status{})
+			work := newProgress(Snapshot{}, Status{})
 			futileAt := never
 
 			for poll := 1; poll <= pollsInAMinute && futileAt == never; poll++ {
-				now := snapshot{activity: metrics.Activity{Busy: tc.busy}}
+				now := Snapshot{Activity: metrics.Activity{Busy: tc.busy}}
 				if tc.pollsPerReconcile > 0 {
-					now.activity.Reconciles = poll / tc.pollsPerReconcile
+					now.Activity.Reconciles = poll / tc.pollsPerReconcile
 				}
 				if tc.eachWrites {
-					now.writes = written.State{Changes: now.activity.Reconciles}
+					now.Writes = written.State{Changes: now.Activity.Reconciles}
 				}
 				work.add(now)
 				if work.isFutile() {
@@ -71,10 +71,10 @@ func TestRestingController(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			work := newProgress(snapshot{}, status{})
+			work := newProgress(Snapshot{}, Status{})
 
-			for range longWait {
-				work.add(snapshot{activity: tc.activity})
+			for range LongWait {
+				work.add(Snapshot{Activity: tc.activity})
 			}
 
 			expect.Equal(t, "has a resting controller", work.hasRestingController(), tc.want)

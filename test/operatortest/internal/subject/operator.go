@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package subject
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 )
 
 // Operator is the checks' view of a running operator. *rehearsal.Rehearsal implements it and
-// documents the methods in detail. This package's tests use a scripted implementation instead.
+// documents the methods in detail. The tests of package checks use a scripted one instead.
 type Operator interface {
 	Process
 	Monitor

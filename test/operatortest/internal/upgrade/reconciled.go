@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package upgrade
 
 import (
 	"context"
@@ -12,31 +12,33 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/harm"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
-// keepReconciled is a step of CheckUpgrade. It returns the objects that the new release has provably
-// reconciled, and adds a harm for each one that it ignores.
+// keepReconciled returns the objects that the new release has provably reconciled, and adds a harm
+// for each one that it ignores.
 //
 // The proof is that the operator updates a status whose observed generation has been lowered. For a
 // status without one, the metrics can only show that the whole kind is ignored.
-func (c *upgradeCheck) keepReconciled(ctx context.Context, objects []oldObject) (reconciled []oldObject, err error) {
+func (c *check) keepReconciled(ctx context.Context, objects []oldObject) (reconciled []oldObject, err error) {
 	var outdated []oldObject
 	for _, o := range objects {
-		now, err := o.observe(ctx)
+		now, err := o.Observe(ctx)
 		if err != nil {
 			return nil, err
 		}
 
 		// By default, a controller is named after its kind.
-		successes, hasController := now.activity.SuccessesOf[strings.ToLower(o.Object.Kind)]
-		isKindIgnored := now.activity.Reconciles == 0 || hasController && successes == 0 && o.sample.lastingError == ""
+		successes, hasController := now.Activity.SuccessesOf[strings.ToLower(o.Object.Kind)]
+		isKindIgnored := now.Activity.Reconciles == 0 || hasController && successes == 0 && o.Sample.LastingError == ""
 		switch {
-		case now.status().isCurrent():
+		case now.Status().IsCurrent():
 			outdated = append(outdated, o)
-			if err := o.outdateStatus(ctx, now.obj); err != nil {
+			if err := o.outdateStatus(ctx, now.Obj); err != nil {
 				return nil, fmt.Errorf("the status of %s cannot be updated: %w", o.Object, err)
 			}
-		case isKindIgnored && (o.specCheck == c.specCheck || o.sample.showsEarlierReconcile()):
+		case isKindIgnored && (o == c.main || o.Sample.ShowsEarlierReconcile()):
 			c.addIgnored(o)
 		}
 	}
@@ -45,18 +47,18 @@ func (c *upgradeCheck) keepReconciled(ctx context.Context, objects []oldObject) 
 	}
 
 	// Restart the operator, because a predicate may drop the events for a status.
-	if err := c.Running.RestartOperator(ctx); err != nil {
+	if err := c.main.Running.RestartOperator(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := c.settleOnSample(ctx, snapshot{}, afterRestart, c.sample.status()); err != nil {
+	if _, err := c.main.SettleOnSample(ctx, subject.Snapshot{}, subject.AfterRestart, c.main.Sample.Status()); err != nil {
 		return nil, err
 	}
 
-	isCurrent := func(now snapshot) bool { return now.status().isCurrent() }
+	isCurrent := func(now subject.Snapshot) bool { return now.Status().IsCurrent() }
 	for _, o := range outdated {
-		now, err := o.waitAtMost(ctx, longWait, "the status is outdated", isCurrent)
+		now, err := o.WaitAtMost(ctx, subject.LongWait, "the status is outdated", isCurrent)
 		switch {
-		case ignoreTolerable(err) != nil:
+		case subject.IgnoreTolerable(err) != nil:
 			return nil, err
 		case isCurrent(now):
 			reconciled = append(reconciled, o)
@@ -67,8 +69,8 @@ func (c *upgradeCheck) keepReconciled(ctx context.Context, objects []oldObject) 
 	return reconciled, nil
 }
 
-func (c *upgradeCheck) addIgnored(o oldObject) {
-	c.harms.Add(o.sample.obj, "ignored", "is not reconciled by the new release, so its status is stale, and its children "+
+func (c *check) addIgnored(o oldObject) {
+	c.harms.Add(o.Sample.Obj, harm.Ignored, "is not reconciled by the new release, so its status is stale, and its children "+
 		"are neither maintained nor checked. Look at the controller's predicates and the cache's selectors. "+
 		"Accept this for an object that is meant to be left alone, because it is finished or has no controller. "+
 		"Keep paused objects out of the test, because the check needs their children to be created again")
@@ -84,5 +86,5 @@ func (o oldObject) outdateStatus(ctx context.Context, stored *unstructured.Unstr
 			fields["observedGeneration"] = stored.GetGeneration() - 1
 		}
 	}
-	return o.write(ctx, func() error { return o.Client.Status().Patch(ctx, outdated, client.MergeFrom(stored)) })
+	return o.Write(ctx, func() error { return o.Client.Status().Patch(ctx, outdated, client.MergeFrom(stored)) })
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package subject
 
 const (
 	// manyReconciles helps to interpret a timeout. If more reconciles than this finished during the
@@ -20,12 +20,12 @@ const (
 	busyShare = 0.75
 )
 
-// progress accumulates the polls of one settle call, which waits for the operator to finish
+// progress accumulates the polls of one Settle call, which waits for the operator to finish
 // reacting to a change. From them, it tells whether the operator has finished, is still working, or
 // will never be idle. It sends no requests itself.
 type progress struct {
-	first, last snapshot
-	sample      status // shows what a final status looks like for the kind
+	first, last Snapshot
+	sample      Status // shows what a final status looks like for the kind
 
 	polls     int // all so far
 	busyPolls int // those at which the operator was busy
@@ -33,7 +33,7 @@ type progress struct {
 	busyPollsOf map[string]int // busyPolls for each controller's name
 
 	// pollsInSameReconcile counts the polls at which the operator was busy and no reconcile had ended
-	// since the previous poll. They do not count towards the longWait limit, so that a slow reconcile
+	// since the previous poll. They do not count towards the LongWait limit, so that a slow reconcile
 	// can use the whole WaitTimeout.
 	pollsInSameReconcile int
 
@@ -49,23 +49,23 @@ type progress struct {
 	reconcilesSinceFinal int
 }
 
-func newProgress(before snapshot, sample status) *progress {
+func newProgress(before Snapshot, sample Status) *progress {
 	return &progress{first: before, last: before, sample: sample, busyPollsOf: map[string]int{}}
 }
 
 // add records the next poll.
-func (p *progress) add(now snapshot) {
-	isBusy := now.activity.Busy
-	endedReconciles := now.activity.Reconciles - p.last.activity.Reconciles
-	hasSucceeded := now.activity.Successes != p.last.activity.Successes
-	hasWritten := now.writes.Changes != p.last.writes.Changes
+func (p *progress) add(now Snapshot) {
+	isBusy := now.Activity.Busy
+	endedReconciles := now.Activity.Reconciles - p.last.Activity.Reconciles
+	hasSucceeded := now.Activity.Successes != p.last.Activity.Successes
+	hasWritten := now.Writes.Changes != p.last.Writes.Changes
 	p.last = now
 
 	p.polls++
 	if isBusy {
 		p.busyPolls++
 	}
-	for controller := range now.activity.BusyOf {
+	for controller := range now.Activity.BusyOf {
 		p.busyPollsOf[controller]++
 	}
 	if isBusy && endedReconciles == 0 {
@@ -79,7 +79,7 @@ func (p *progress) add(now snapshot) {
 		p.reconcilesSinceWrite += endedReconciles
 	}
 
-	if now.status().isFinal(p.sample) {
+	if now.Status().IsFinal(p.sample) {
 		p.reconcilesSinceFinal += endedReconciles
 	} else {
 		p.reconcilesSinceFinal = 0
@@ -97,18 +97,18 @@ func (p *progress) add(now snapshot) {
 
 // reconciles returns how many reconciles have ended since the wait began.
 func (p *progress) reconciles() int {
-	return p.last.activity.Reconciles - p.first.activity.Reconciles
+	return p.last.Activity.Reconciles - p.first.Activity.Reconciles
 }
 
 // hasFailed reports whether a reconcile has returned an error since the wait began.
 func (p *progress) hasFailed() bool {
-	return p.reconciles() > p.last.activity.Successes-p.first.activity.Successes
+	return p.reconciles() > p.last.Activity.Successes-p.first.Activity.Successes
 }
 
 // isQuietFor reports whether the operator has reconciled and then stayed idle for the given number
 // of polls.
 func (p *progress) isQuietFor(polls int) bool {
-	return p.reconciles() != 0 && !p.last.activity.Busy && p.quietPolls >= polls
+	return p.reconciles() != 0 && !p.last.Activity.Busy && p.quietPolls >= polls
 }
 
 // isMostlyBusy reports whether the operator was busy at more than busyShare of the polls.
@@ -120,9 +120,9 @@ func (p *progress) isMostlyBusy() bool {
 // during the wait and was not mostly busy. If so, the object's own controller may well have
 // finished, while another controller keeps the operator busy, for example by probing something.
 func (p *progress) hasRestingController() bool {
-	for controller, successes := range p.last.activity.SuccessesOf {
+	for controller, successes := range p.last.Activity.SuccessesOf {
 		isMostlyBusy := float64(p.busyPollsOf[controller]) > busyShare*float64(p.polls)
-		if successes != p.first.activity.SuccessesOf[controller] && !isMostlyBusy {
+		if successes != p.first.Activity.SuccessesOf[controller] && !isMostlyBusy {
 			return true
 		}
 	}
@@ -136,11 +136,11 @@ func (p *progress) isNeverIdle() bool {
 
 // isFutile reports whether to give up waiting, because the operator is unlikely to become idle.
 func (p *progress) isFutile() bool {
-	if p.polls-p.pollsInSameReconcile >= longWait {
+	if p.polls-p.pollsInSameReconcile >= LongWait {
 		return true
 	}
 
-	// Detect slow loops early. If every reconcile spends five seconds dialing a pod, reaching longWait
+	// Detect slow loops early. If every reconcile spends five seconds dialing a pod, reaching LongWait
 	// would take eight minutes.
 	return p.isMostlyBusy() && p.pollsSinceWrite >= loopPolls && p.reconcilesSinceWrite >= loopReconciles
 }

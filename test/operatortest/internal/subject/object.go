@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package subject
 
 import (
 	"context"
@@ -22,11 +22,11 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
-// create creates a copy of the sample, the test's original object, with the given spec. The copy
+// Create creates a copy of the sample, the test's original object, with the given spec. The copy
 // keeps the test's labels and annotations but not the operator's, which writes identifies by their
 // field managers.
-func (c *specCheck) create(ctx context.Context, spec any, writes written.State) error {
-	sample := c.sample.obj
+func (s *Subject) Create(ctx context.Context, spec any, writes written.State) error {
+	sample := s.Sample.Obj
 
 	// Start from the whole sample, because a kind may have top-level fields besides spec and status.
 	obj := &unstructured.Unstructured{Object: maps.Clone(sample.Object)}
@@ -43,7 +43,7 @@ func (c *specCheck) create(ctx context.Context, spec any, writes written.State) 
 	obj.SetLabels(withoutManagedKeys(sample, "labels", writes.Managers))
 	obj.SetAnnotations(withoutManagedKeys(sample, "annotations", writes.Managers))
 
-	return c.write(ctx, func() error { return c.Client.Create(ctx, obj) })
+	return s.Write(ctx, func() error { return s.Client.Create(ctx, obj) })
 }
 
 // withoutManagedKeys returns the labels or annotations of obj, without the keys that one of the
@@ -65,33 +65,13 @@ func withoutManagedKeys(obj *unstructured.Unstructured, field string, managers m
 	return kept
 }
 
-// setSpec replaces the spec of the object, and reports whether the stored spec has changed. current
-// is the object as it was last read.
-func (c *specCheck) setSpec(ctx context.Context, current *unstructured.Unstructured, spec any) (changed bool, err error) {
-	if current == nil {
-		return false, nil // the operator deleted the object, as some do with finished ones
-	}
-
-	// Use a JSON patch: a merge patch keeps omitted fields, and an update could hit a conflict.
-	data, err := json.Marshal([]map[string]any{{"op": "add", "path": "/spec", "value": spec}})
-	if err != nil {
-		return false, err
-	}
-	patched := current.DeepCopy()
-	err = c.write(ctx, func() error { return c.Client.Patch(ctx, patched, client.RawPatch(types.JSONPatchType, data)) })
-	if err != nil {
-		return false, err
-	}
-	return patched.GetGeneration() != current.GetGeneration(), nil
-}
-
-// delete requests the deletion of obj, which is the object or a child. It does not wait.
-func (c *specCheck) delete(ctx context.Context, obj *unstructured.Unstructured) error {
+// Delete requests the deletion of obj, which is the object or a child. It does not wait.
+func (s *Subject) Delete(ctx context.Context, obj *unstructured.Unstructured) error {
 	// Set the propagation policy, because a Job's pods are orphaned by default.
 	withDependents := client.PropagationPolicy(metav1.DeletePropagationBackground)
 
-	return c.write(ctx, func() error {
-		err := c.Client.Delete(ctx, obj.DeepCopy(), withDependents)
+	return s.Write(ctx, func() error {
+		err := s.Client.Delete(ctx, obj.DeepCopy(), withDependents)
 		if apimeta.IsNoMatchError(err) {
 			return nil // its CRD was a child too, and deleting the CRD removed obj
 		}
@@ -99,31 +79,31 @@ func (c *specCheck) delete(ctx context.Context, obj *unstructured.Unstructured) 
 	})
 }
 
-// removeFinalizers lets the API server finish the deletion of obj.
-func (c *specCheck) removeFinalizers(ctx context.Context, obj *unstructured.Unstructured) error {
+// RemoveFinalizers lets the API server finish the deletion of obj.
+func (s *Subject) RemoveFinalizers(ctx context.Context, obj *unstructured.Unstructured) error {
 	patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
-	return c.write(ctx, func() error {
-		err := c.Client.Patch(ctx, obj.DeepCopy(), patch)
+	return s.Write(ctx, func() error {
+		err := s.Client.Patch(ctx, obj.DeepCopy(), patch)
 		return denial.IgnoreGone(err)
 	})
 }
 
-// write runs request once the operator's webhooks are available. If the API server rejects the
-// request, the error wraps errRejected. If the cause is a panic in a webhook, write returns the
+// Write runs request once the operator's webhooks are available. If the API server rejects the
+// request, the error wraps ErrRejected. If the cause is a panic in a webhook, Write returns the
 // panic instead.
-func (c *specCheck) write(ctx context.Context, request func() error) error {
-	err := c.Running.WithOperator(request)
+func (s *Subject) Write(ctx context.Context, request func() error) error {
+	err := s.Running.WithOperator(request)
 	if _, isResponse := errors.AsType[*apierrors.StatusError](err); !isResponse {
 		return err // nil, or a failure such as a broken connection
 	}
 
 	// A panic in a webhook also arrives as a rejection. If this could be one, poll a few times, and
-	// pause will return the panic. One poll would find it in the metrics, but the log line with its
+	// Pause will return the panic. One poll would find it in the metrics, but the log line with its
 	// location can take longer to arrive.
 	if apierrors.IsInternalError(err) || strings.Contains(err.Error(), "panic") {
-		if pauseErr := c.pause(ctx, shortWait, err.Error()); pauseErr != nil {
+		if pauseErr := s.Pause(ctx, ShortWait, err.Error()); pauseErr != nil {
 			return pauseErr
 		}
 	}
-	return fmt.Errorf("%w: %w", errRejected, err)
+	return fmt.Errorf("%w: %w", ErrRejected, err)
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package subject
 
 import (
 	"testing"
@@ -13,7 +13,7 @@ import (
 )
 
 // statusAtGeneration2 parses the status of an object whose generation is 2.
-func statusAtGeneration2(t *testing.T, text string) status {
+func statusAtGeneration2(t *testing.T, text string) Status {
 	obj := &unstructured.Unstructured{}
 	err := yaml.Unmarshal([]byte("{kind: Site, metadata: {generation: 2}, status: {"+text+"}}"), obj)
 	expect.ErrorIs(t, "parse "+text, err, nil)
@@ -49,6 +49,6 @@ func TestReadyAndFinal(t *testing.T) {
 		got := statusAtGeneration2(t, tc.status)
 
 		expect.Equal(t, name+": ready", got.isReady(sample), tc.wantReady)
-		expect.Equal(t, name+": final", got.isFinal(sample), tc.wantFinal)
+		expect.Equal(t, name+": final", got.IsFinal(sample), tc.wantFinal)
 	}
 }

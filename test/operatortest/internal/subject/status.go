@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package checks
+package subject
 
 import (
 	"cmp"
@@ -14,11 +14,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// status is the part of an object's status from which the checks tell whether the operator has
+// Status is the part of an object's status from which the checks tell whether the operator has
 // finished. The checks must work for any CRD, so it holds the fields that operators commonly use to
 // report progress. A kind may have any of them, or none.
-type status struct {
-	conditions []metav1.Condition
+type Status struct {
+	Conditions []metav1.Condition
 	phase      string
 
 	// generation is the object's generation. observedGeneration is the highest one reported by the
@@ -27,9 +27,9 @@ type status struct {
 }
 
 // statusOf returns the status of obj, which is empty if obj is nil.
-func statusOf(obj *unstructured.Unstructured) status {
+func statusOf(obj *unstructured.Unstructured) Status {
 	if obj == nil {
-		return status{}
+		return Status{}
 	}
 
 	var fields struct {
@@ -46,84 +46,84 @@ func statusOf(obj *unstructured.Unstructured) status {
 	for _, condition := range fields.Conditions {
 		observed = max(observed, condition.ObservedGeneration)
 	}
-	return status{conditions: fields.Conditions, phase: fields.Phase, generation: obj.GetGeneration(), observedGeneration: observed}
+	return Status{Conditions: fields.Conditions, phase: fields.Phase, generation: obj.GetGeneration(), observedGeneration: observed}
 }
 
-// isCurrent reports whether the status is known to describe the latest spec.
-func (s status) isCurrent() bool {
+// IsCurrent reports whether the status is known to describe the latest spec.
+func (s Status) IsCurrent() bool {
 	return s.observedGeneration > 0 && s.observedGeneration >= s.generation
 }
 
 // isOutdated reports whether the status is known to describe an earlier spec. Without an observed
 // generation, a status is neither current nor outdated.
-func (s status) isOutdated() bool {
+func (s Status) isOutdated() bool {
 	return s.observedGeneration > 0 && s.observedGeneration < s.generation
 }
 
-// showsProgress reports whether the status has conditions or a phase.
-func (s status) showsProgress() bool {
-	return len(s.conditions) > 0 || s.phase != ""
+// ShowsProgress reports whether the status has conditions or a phase.
+func (s Status) ShowsProgress() bool {
+	return len(s.Conditions) > 0 || s.phase != ""
 }
 
 // hasOnlySuccessfulPhase reports whether the status has no conditions, and a phase that commonly
 // means success. An unknown phase does not count, because it may mean waiting or failure.
-func (s status) hasOnlySuccessfulPhase() bool {
+func (s Status) hasOnlySuccessfulPhase() bool {
 	switch strings.ToLower(s.phase) {
 	case "active", "available", "bound", "complete", "completed", "healthy", "ready", "running", "succeeded":
-		return len(s.conditions) == 0
+		return len(s.Conditions) == 0
 	default:
 		return false
 	}
 }
 
-// isKnownUnready reports whether the status alone shows that the object is not ready.
-func (s status) isKnownUnready() bool {
-	return s.isOutdated() || (s.has("Ready") && !s.isTrue("Ready"))
+// IsKnownUnready reports whether the status alone shows that the object is not ready.
+func (s Status) IsKnownUnready() bool {
+	return s.isOutdated() || (s.has("Ready") && !s.IsTrue("Ready"))
 }
 
-// isReady reports whether the Ready condition is true and the status is not outdated.
+// IsReady reports whether the Ready condition is true and the status is not outdated.
 //
 // For a kind without that condition, it compares s with sample, the status of the test's original
 // object, which is assumed to be ready. The phase must be the same, and every condition that is
 // true in sample must be true in s.
-func (s status) isReady(sample status) bool {
+func (s Status) isReady(sample Status) bool {
 	if s.isOutdated() {
 		return false
 	}
 	if s.has("Ready") || sample.has("Ready") {
-		return s.isTrue("Ready")
+		return s.IsTrue("Ready")
 	}
 
-	for _, condition := range sample.conditions {
-		if condition.Status == metav1.ConditionTrue && !s.isTrue(condition.Type) {
+	for _, condition := range sample.Conditions {
+		if condition.Status == metav1.ConditionTrue && !s.IsTrue(condition.Type) {
 			return false
 		}
 	}
 	return s.phase == sample.phase
 }
 
-// isFinal reports whether the status shows that the operator has finished with the latest spec,
+// IsFinal reports whether the status shows that the operator has finished with the latest spec,
 // meaning that the object is either ready or stalled.
-func (s status) isFinal(sample status) bool {
-	return s.isCurrent() && (s.isReady(sample) || s.isTrue("Stalled"))
+func (s Status) IsFinal(sample Status) bool {
+	return s.IsCurrent() && (s.isReady(sample) || s.IsTrue("Stalled"))
 }
 
-func (s status) has(conditionType string) bool {
-	return apimeta.FindStatusCondition(s.conditions, conditionType) != nil
+func (s Status) has(conditionType string) bool {
+	return apimeta.FindStatusCondition(s.Conditions, conditionType) != nil
 }
 
-func (s status) isTrue(conditionType string) bool {
-	return apimeta.IsStatusConditionTrue(s.conditions, conditionType)
+func (s Status) IsTrue(conditionType string) bool {
+	return apimeta.IsStatusConditionTrue(s.Conditions, conditionType)
 }
 
 // String describes the status in one line, such as: Ready=False "the Secret is missing".
-func (s status) String() string {
-	if len(s.conditions) == 0 {
+func (s Status) String() string {
+	if len(s.Conditions) == 0 {
 		return cmp.Or(s.phase, "no conditions")
 	}
 
 	var parts []string
-	for _, condition := range s.conditions {
+	for _, condition := range s.Conditions {
 		explanation := cmp.Or(condition.Message, condition.Reason)
 		parts = append(parts, fmt.Sprintf("%s=%s %q", condition.Type, condition.Status, explanation))
 	}
