@@ -35,14 +35,14 @@ func TestCheckUpgradeOfStatefulProject(t *testing.T) {
 
 	children := filepath.Join(dir, "internal/controller/ledger_children.go")
 	for _, tc := range []struct{ name, suffix, want string }{
-		{name: "renamed PVC", suffix: `"data"`, want: "PVC ledger-sample-renamed does not exist"},
-		{name: "renamed password", suffix: `"password"`, want: "Secret ledger-sample-renamed is missing"},
+		{name: "renamed PVC", suffix: `"data"`, want: "PersistentVolumeClaim default/ledger-sample-data: abandoned"},
+		{name: "renamed password", suffix: `"password"`, want: "Secret default/ledger-sample-password: abandoned"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			defer mustGit(t, dir, "checkout", "--", children)
 			replaceIn(t, children, "ledgerDataMeta(obj, "+tc.suffix, `ledgerDataMeta(obj, "renamed"`)
 
-			contains(t, project.mustFail(t, "v1.2.0"), tc.want, `To accept this: "Ledger default/ledger-sample: not ready"`)
+			contains(t, project.mustFail(t, "v1.2.0"), `To accept this: "`+tc.want+`"`)
 		})
 	}
 

@@ -17,6 +17,7 @@ import (
 // The files of the project in docs/stateful.md.
 const (
 	wikiController = "internal/controller/wiki_controller.go"
+	wikiPod        = "internal/controller/wiki_pod.go"
 	wikiChildren   = "internal/controller/wiki_children.go"
 	wikiTests      = "test/e2e/wiki_controller_test.go"
 )
@@ -29,39 +30,32 @@ var statefulBugs = []struct {
 }{
 	{
 		name: "the PVC is deleted with its owner",
-		file: wikiController, old: "keep.With(wikiPVC(obj), keep.Retain, keep.Once)", new: "keep.With(wikiPVC(obj), keep.Once)",
-		subtest: "deletion", want: "wiki-sample-data would be deleted with this object",
-	},
-	{
-		name: "Argo CD may delete the data",
-		file: wikiChildren, old: "Prune=false,Delete=false", new: "Prune=false",
-		subtest: "deletion", want: "want: wiki-sample-data is safe from Argo CD",
-	},
-	{
-		name: "old data gets a new password",
-		file: wikiController, old: "desired = []client.Object{pvc}", new: "desired = []client.Object{password, pvc}",
-		subtest: "deletion", want: "no condition with the reason PasswordMissing",
+		file: wikiController, old: "keep.With(pvc, rules...)", new: "keep.With(pvc, keep.Disposable, keep.Once)",
+		subtest: "deletion", want: "want: wiki-sample-data has no owner",
 	},
 	{
 		name: "a lost PVC is replaced",
-		file: wikiController, old: `return nil, nil, keep.Stalled("PVCMissing",`,
-		new:     `return nil, nil, cmp.Or(r.createData(ctx, obj), keep.Waiting("Created", "a new PVC"))` + "\n" + `_ = keep.Stalled("",`,
-		subtest: "lost-pvc", want: "no condition with the reason PVCMissing",
+		file: wikiController, old: "keep.With(pvc, rules...)", new: "keep.With(pvc, keep.Retain, keep.Once, keep.Recreate)",
+		subtest: "lost-pvc", want: "want: the status says wiki-sample-data is missing",
 	},
 	{
 		name: "a lost password is replaced",
-		file: wikiController, old: "err == nil && len(password) == 0 {", new: "err == nil && len(password) == 0 {\n" +
-			"return pvc, nil, r.Create(ctx, wikiPassword(obj))",
+		file: wikiController, old: "keep.With(secret, rules...)", new: "keep.With(secret, keep.Retain, keep.Once, keep.Recreate)",
+		subtest: "lost-password", want: "no condition with the reason DataMissing",
+	},
+	{
+		name: "an empty password is used",
+		file: wikiController, old: "case len(password) == 0:", new: "case false:",
 		subtest: "lost-password", want: "no condition with the reason PasswordMissing",
 	},
 	{
-		name: "only the status remembers the data",
-		file: wikiController, old: "!metav1.HasAnnotation(obj.ObjectMeta, wikiHasData)", new: "obj.Status.ObservedGeneration < 1",
-		subtest: "restore", want: "no condition with the reason PVCMissing",
+		name: "a mistyped size stays",
+		file: wikiController, old: "&& !isCorrection {", new: "|| isCorrection {",
+		subtest: "mistyped-size", want: "want: a request for 500Gi",
 	},
 	{
 		name: "a new UID replaces the restored pod",
-		file: wikiController, old: `"%q", secret.Data`, new: `"%q %q", secret.UID, secret.Data`,
+		file: wikiPod, old: `"%q", secret.Data`, new: `"%q %q", secret.UID, secret.Data`,
 		subtest: "restore", want: "want: the restored pod keeps running",
 	},
 	{
@@ -84,23 +78,8 @@ var statefulBugs = []struct {
 	},
 	{
 		name: "Suspended appears while the pod runs",
-		file: wikiController, old: "case err == nil || keep.Ready(server) != nil:", new: "case keep.Ready(server) != nil:",
+		file: wikiPod, old: "case err == nil || keep.Ready(server) != nil:", new: "case keep.Ready(server) != nil:",
 		subtest: "one-pod", want: "no condition with the reason Stopping",
-	},
-	{
-		name: "another controller's PVC is used",
-		file: wikiController, old: "metav1.GetControllerOf(stored) == nil &&", new: "metav1.GetControllerOf(stored) != nil ||",
-		subtest: "other-owner", want: "no condition with the reason NameTaken",
-	},
-	{
-		name: "another owner's password is used",
-		file: wikiController, old: "r.checkOwner(ctx, obj, secret, wikiPassword(obj)),", new: "",
-		subtest: "other-owner", want: "no condition with the reason NameTaken",
-	},
-	{
-		name: "a replacement is deleted with its owner",
-		file: wikiController, old: "owner.UID == obj.UID", new: `owner.UID == ""`,
-		subtest: "other-owner", want: "no condition with the reason NotRetained",
 	},
 }
 
@@ -116,6 +95,12 @@ func TestStatefulTemplate(t *testing.T) {
 	dir := newProject(t, "wiki", flags)
 	guide := configurationGuide{dir: dir, page: read(t, "../../docs/stateful.md")}
 	contains(t, guide.page, "wherry new wiki "+flags)
+
+	// Generated code never gets our fixes, so what guards the data belongs in the library.
+	controller := read(t, filepath.Join(dir, wikiController))
+	if lines := strings.Count(controller, "\n"); lines > 175 || strings.Contains(controller, "wherry.dev/") {
+		t.Errorf("the controller has %d lines: want at most 175, and no label of Wherry's", lines)
+	}
 
 	for _, bug := range statefulBugs {
 		t.Run(bug.name, func(t *testing.T) {
@@ -166,9 +151,9 @@ func addWikiBackups(t *testing.T, guide configurationGuide) {
 	for _, file := range []string{
 		"internal/controller/wiki_nightly_backup.go", "internal/controller/wiki_last_backup.go", "test/e2e/wiki_backups_test.go",
 	} {
-		source := "testdata/backups/" + filepath.Base(file)
-		contains(t, guide.page, "(../test/release/"+source+")")
-		write(t, filepath.Join(guide.dir, file), read(t, source))
+		source := "../examples/guides/testdata/backups/" + filepath.Base(file)
+		contains(t, guide.page, "("+source+")")
+		write(t, filepath.Join(guide.dir, file), read(t, "../"+source))
 	}
 
 	batch := guide.inline(t, `batchv1 "k8s.io/api/batch/v1"`)

@@ -12,6 +12,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
@@ -27,7 +28,7 @@ import (
 func (r *WikiReconciler) lastBackup(ctx context.Context, obj *v1alpha1.Wiki) (done bool, err error) {
 	const skip = "tools.example.com/skip-backup"
 	return keep.Finalizer(ctx, r.Client, obj, "tools.example.com/backup", func() error {
-		if obj.Annotations[skip] == "true" || !metav1.HasAnnotation(obj.ObjectMeta, wikiHasData) {
+		if obj.Annotations[skip] == "true" || !wikiHasHadData(obj) {
 			return nil
 		}
 		err := r.backUp(ctx, obj)
@@ -40,8 +41,16 @@ func (r *WikiReconciler) lastBackup(ctx context.Context, obj *v1alpha1.Wiki) (do
 		if apierrors.HasStatusCause(dryRun, corev1.NamespaceTerminatingCause) {
 			return nil
 		}
-		return fmt.Errorf("the last backup is waiting: %w; to give it up, set the annotation %s=true", err, skip)
+		return fmt.Errorf("the last backup is waiting (to skip it, set the annotation %s=true): %w", skip, err)
 	})
+}
+
+// wikiHasHadData reports whether obj has ever had a PVC or a password. A restored object may have
+// only Wherry's annotation, and one from the template of Wherry 0.23.0 only has-data.
+func wikiHasHadData(obj *v1alpha1.Wiki) bool {
+	return meta.IsStatusConditionTrue(obj.Status.Conditions, "HasData") ||
+		metav1.HasAnnotation(obj.ObjectMeta, "wherry.dev/data") ||
+		metav1.HasAnnotation(obj.ObjectMeta, "tools.example.com/has-data")
 }
 
 // backUp stops the pod, and returns nil once the backup Job has succeeded.
@@ -53,7 +62,7 @@ func (r *WikiReconciler) backUp(ctx context.Context, obj *v1alpha1.Wiki) error {
 	}
 
 	// If anything is missing, leave the running pod alone: it may have the only copy.
-	if _, _, err := r.ensureData(ctx, obj); err != nil {
+	if _, _, err := r.applyData(ctx, obj); err != nil {
 		return err
 	}
 

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
 
 	"example.com/wiki/api/v1alpha1"
 )
@@ -68,14 +69,22 @@ func TestWikiBackups(t *testing.T) {
 		s.expect(s.exists(s.pvc) && s.exists(s.password), "the data remains")
 	})
 
+	// Argo CD deletes in the foreground. The namespace has a quota, and admits only restricted pods.
 	run("foreground", func(s *wikiScenario) {
-		s.remove(s.obj)
+		s.patch(s.obj, `{"metadata":{"annotations":null}}`) // as Replace=true does
+		s.patch(s.obj, `{"metadata":{"finalizers":["tools.example.com/backup","example.com/hold"]}}`)
+		must(s.T, operator.Delete(s.Context(), s.obj, client.PropagationPolicy("Foreground")))
+
+		s.eventually("the cleanup ends", func() bool { return s.exists(s.obj) && len(s.obj.Finalizers) == 1 })
+		job := &batchv1.Job{ObjectMeta: s.named(s.obj.Name + "-backup")}
+		s.expect(s.exists(job) && job.Status.Succeeded == 1, "a backup")
 		s.expect(s.exists(s.pvc) && s.exists(s.password), "the data remains")
+		s.patch(s.obj, `{"metadata":{"finalizers":null}}`)
 	})
 
 	run("give-up", func(s *wikiScenario) {
 		must(s.T, operator.Delete(s.Context(), s.pvc))
-		s.waitFor("PVCTerminating")
+		s.waitFor("DataMissing")
 		must(s.T, operator.Delete(s.Context(), s.obj))
 		s.waitForMessage("skip-backup=true")
 		s.expect(s.exists(s.pod) && s.pod.DeletionTimestamp == nil, "the pod with the only copy keeps running")
