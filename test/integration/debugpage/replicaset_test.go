@@ -162,6 +162,9 @@ func TestPageKeepsTheChangesOfAReplicaSet(t *testing.T) {
 			defer e.statusWrites.Unlock()
 			e.scale(t, rs, 100)
 			e.awaitPods(t, rs, 100)
+			// With the events of the pods, these edits make more causes than a queue keeps without the page.
+			e.patch(t, rs, `{"metadata":{"labels":{"first":"edit"}}}`)
+			e.patch(t, rs, `{"metadata":{"labels":{"second":"edit"}}}`)
 			e.scale(t, rs, 102)
 		}()
 		e.awaitStatus(t, rs)
