@@ -30,7 +30,7 @@ func (w *htmlWriter) put(markup string, values ...string) {
 	for i, v := range values {
 		escaped[i] = html.EscapeString(plain(v))
 	}
-	fmt.Fprintf(w, markup, escaped...)
+	fmt.Fprintf(&w.Builder, markup, escaped...)
 }
 
 // link writes a text, as a link with the given ID if there is an address.
