@@ -71,7 +71,7 @@ func live(name, why string, run func(t *testing.T, o *outcome, c client.WithWatc
 
 func clientCases() []testCase {
 	return slices.Concat(readCases(), listCases(), writeCases(), patchCases(), deleteCases(), subresourceCases(), wrapperCases(), watchCases(), mistakeCases(),
-		verbCases(), clientEdgeCases())
+		verbCases(), clientEdgeCases(), safetyCases())
 }
 
 func items(t *testing.T, l client.ObjectList) string {
