@@ -23,7 +23,7 @@ import (
 	"k8s.io/client-go/tools/reference"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/internal/impersonation"
+	"github.com/wherry-dev/wherry/internal/client/impersonation"
 )
 
 const (
