@@ -38,6 +38,9 @@ type Hold struct {
 type Memory struct {
 	mu    sync.Mutex // makes the read and write in Note atomic
 	holds *lru.Cache // maps Hold to asked; has its own lock
+
+	// Claims records which object each user keeps from being deleted.
+	Claims *Claims
 }
 
 // asked lists the objects that were passed to keep.FinalizerUsing for one generation of a user. It
@@ -49,7 +52,7 @@ type asked struct {
 }
 
 // NewMemory returns an empty Memory.
-func NewMemory() *Memory { return &Memory{holds: lru.New(maxHolds)} }
+func NewMemory() *Memory { return &Memory{holds: lru.New(maxHolds), Claims: newClaims()} }
 
 // get returns the entry for h, or the zero value if there is none.
 func (m *Memory) get(h Hold) asked {

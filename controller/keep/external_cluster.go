@@ -1,0 +1,129 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
+	"github.com/wherry-dev/wherry/internal/reads"
+)
+
+// A ClusterID identifies the cluster whose objects an operator reconciles, so that [External] can
+// tell its resources from those of another cluster. The ID is the UID of the Namespace kube-system,
+// which differs in a cluster that was filled from git or from a backup of objects, but not in one
+// that was restored from an etcd snapshot.
+//
+// The zero value is ready to use, and is safe for concurrent use. Share one among all reconciles,
+// because it reads the UID only once.
+type ClusterID struct {
+	// Override replaces the UID, for an operator that may not get the Namespace kube-system. Set it
+	// from a flag named --cluster-id, which the status asks for in that case. Each cluster needs its own
+	// value. The value "none" turns the check off, for a provider that cannot store a tag.
+	Override string
+
+	uid atomic.Pointer[string]
+}
+
+// Get returns the ID, or "" if Override is "none". If the operator may not read the ID, Get returns
+// [Stalled] with the reason ClusterUnknown.
+func (id *ClusterID) Get(ctx context.Context, c client.Client) (string, error) {
+	if id.Override == "none" {
+		return "", nil
+	}
+	if id.Override != "" {
+		return id.Override, nil
+	}
+	if uid := id.uid.Load(); uid != nil {
+		return *uid, nil
+	}
+
+	// Bypass the cache, which would need permission to watch all Namespaces.
+	var request reads.Live
+	namespace := metadataOf(corev1.SchemeGroupVersion.WithKind("Namespace"))
+	namespace.Name = metav1.NamespaceSystem
+	err := c.Get(request.Into(ctx), client.ObjectKeyFromObject(namespace), namespace)
+	switch {
+	case apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || err == nil && namespace.UID == "":
+		return "", Stalled("ClusterUnknown", "the operator cannot read the UID of the Namespace kube-system, which marks "+
+			"this cluster's resources at the provider; allow it to get that Namespace, or start it with --cluster-id=UID")
+	case err != nil:
+		return "", fmt.Errorf("read the UID of the Namespace kube-system: %w", err)
+	}
+
+	uid := string(namespace.UID)
+	id.uid.Store(&uid)
+	return uid, nil
+}
+
+var errClaiming = outcome.Polling(providerPoll, "Claiming", "the provider does not show this cluster's tag on the resource yet; "+
+	"if it cannot store one, start the operator with --cluster-id=none")
+
+// own makes sure that the tag of found names this cluster, and returns the resource as it is then.
+func (e External[T]) own(ctx context.Context, record resourceRecord, found *T) (*T, error) {
+	if e.Cluster == nil {
+		return found, nil
+	}
+	here, err := e.Cluster.Get(ctx, record.client)
+	if err != nil || here == "" {
+		return found, err
+	}
+
+	if tag := e.ClusterOf(found); tag != here && record.mayTake(tag, here) {
+		if err := e.Claim(ctx, found, here); err != nil {
+			return nil, err
+		}
+
+		// Read the tag back, because another cluster may have claimed the resource at the same time.
+		found, err = e.Find()
+		if err != nil {
+			return nil, err
+		}
+		if found == nil || e.ClusterOf(found) == tag {
+			return nil, errClaiming
+		}
+	}
+
+	if tag := e.ClusterOf(found); tag != here {
+		return nil, Stalled("OtherCluster", "the resource belongs to the cluster %s, and this is %s; to take it from that cluster, run: %s",
+			tag, here, record.command(record.adoptKey(), tag+"/"+here))
+	}
+
+	// Remove a request that has been carried out, or it would undo a later move back.
+	if strings.HasSuffix(record.obj.GetAnnotations()[record.adoptKey()], "/"+here) {
+		return found, record.annotate(ctx, record.adoptKey(), "")
+	}
+	return found, nil
+}
+
+// otherOwner returns the ID of the cluster that found belongs to, or "" if this one may delete it.
+func (e External[T]) otherOwner(ctx context.Context, record resourceRecord, found *T) (string, error) {
+	if e.Cluster == nil || e.ClusterOf(found) == "" {
+		return "", nil
+	}
+
+	tag := e.ClusterOf(found)
+	here, err := e.Cluster.Get(ctx, record.client)
+	if err != nil || here == "" || tag == here || record.mayTake(tag, here) {
+		return "", err
+	}
+	return tag, nil
+}
+
+// adoptKey returns the key of the annotation with which a person moves the resource. Its value is
+// OLD/NEW, the IDs of both clusters, so that a copy of it in a third cluster has no effect.
+func (r resourceRecord) adoptKey() string { return "adopt." + r.key() }
+
+// mayTake reports whether the cluster here may take a resource that has the given tag.
+func (r resourceRecord) mayTake(tag, here string) bool {
+	return tag == "" || r.obj.GetAnnotations()[r.adoptKey()] == tag+"/"+here
+}
