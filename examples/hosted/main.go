@@ -20,7 +20,8 @@
 //	kubectl delete -f examples/hosted/sample.yaml
 //
 // The fake loses its databases when the command exits, so after a restart their objects are Stalled
-// with the reason Lost.
+// with the reason Lost. It also gets a new address, so deleting them waits for the command in their
+// status.
 package main
 
 import (

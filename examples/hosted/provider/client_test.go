@@ -25,7 +25,7 @@ func (f transport) RoundTrip(req *http.Request) (*http.Response, error) { return
 
 // clientWith returns a client that gets its responses from f.
 func clientWith(f transport) *provider.Client {
-	return &provider.Client{URL: "http://provider.test", HTTP: &http.Client{Transport: f}}
+	return &provider.Client{URL: "https://provider.test", HTTP: &http.Client{Transport: f}}
 }
 
 // clientOf returns a client whose requests go straight to an HTTP handler.

@@ -61,11 +61,16 @@ func (f *Fake) Resize(gigabytes int) {
 	}
 }
 
-// ServeHTTP serves the provider's API: GET and POST on /databases, and PUT and DELETE on
-// /databases/ID.
+// ServeHTTP serves the provider's API: GET on /account, GET and POST on /databases, and PUT, PATCH
+// and DELETE on /databases/ID.
 func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Header.Get("Authorization") != "Bearer "+FakeToken {
 		http.Error(w, "the token is wrong", http.StatusUnauthorized)
+		return
+	}
+
+	if req.URL.Path == "/account" {
+		_, _ = fmt.Fprintln(w, "account-1") // it fails only if the client is gone
 		return
 	}
 
@@ -100,6 +105,8 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case req.Method == http.MethodPut:
 		f.databases[at].Gigabytes = sent.Gigabytes
 		f.databases[at].Password = sent.Password
+	case req.Method == http.MethodPatch && json.NewDecoder(req.Body).Decode(&sent) == nil:
+		f.databases[at].Cluster = sent.Cluster
 	case req.Method == http.MethodDelete:
 		f.databases[at].State = "deleting"
 	default:

@@ -24,7 +24,7 @@ func TestFakeKeepsDatabasesApart(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	// want lists the ID, name, size, password (always empty), host and state.
+	// want lists the ID, name, size, password (always empty), host, state and tag (empty here).
 	wantFound := func(name, want string) {
 		t.Helper()
 		found, err := account.Find(ctx, name)
@@ -39,15 +39,15 @@ func TestFakeKeepsDatabasesApart(t *testing.T) {
 
 	largest := provider.Database{Name: "a&b", Gigabytes: provider.MaxGigabytes, Password: "p"}
 	check(account.Create(ctx, largest))
-	wantFound("a&b", "&{db-2 a&b 1000  db-2.provider.example.com creating}")
+	wantFound("a&b", "&{db-2 a&b 1000  db-2.provider.example.com creating }")
 
 	// Resize changes both databases, but Delete and Update each change only one.
 	f.Resize(7)
 	check(account.Delete(ctx, "db-1"))
-	wantFound("a&b", "&{db-2 a&b 7  db-2.provider.example.com available}")
+	wantFound("a&b", "&{db-2 a&b 7  db-2.provider.example.com available }")
 
 	check(account.Update(ctx, "db-2", provider.Database{Gigabytes: 2, Password: "q"}))
-	wantFound("a", "&{db-1 a 7  db-1.provider.example.com deleting}")
+	wantFound("a", "&{db-1 a 7  db-1.provider.example.com deleting }")
 
 	// That lookup has completed the deletion of db-1. The fake must reject each of these requests.
 	type request struct{ method, path, body string }
@@ -70,7 +70,7 @@ func TestFakeKeepsDatabasesApart(t *testing.T) {
 	}
 
 	// Two databases were created, and the second is left as Update has set it.
-	const want = "2 [{db-2 a&b 2 q db-2.provider.example.com available}]"
+	const want = "2 [{db-2 a&b 2 q db-2.provider.example.com available }]"
 	if got := fmt.Sprint(f.Created(), f.Databases()); got != want {
 		t.Errorf("the fake has %s, want %s", got, want)
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 )
 
-// A redirect that turns a write into a GET is an error. Other redirects are followed.
+// A redirect that turns a write into a GET is an error. Other redirects are followed, except for a
+// creation.
 func TestRedirectedWriteIsNoSuccess(t *testing.T) {
 	for status, wantError := range map[int]bool{
 		http.StatusMovedPermanently:  true,
@@ -37,10 +38,12 @@ func TestRedirectedWriteIsNoSuccess(t *testing.T) {
 				"Update": account.Update(t.Context(), "1", provider.Database{Password: "new"}),
 				"Delete": account.Delete(t.Context(), "1"),
 			} {
+				wantError := wantError || call == "Create" // a creation is never sent twice
 				if (err != nil) != wantError {
 					t.Errorf("%s: got %v, want an error: %t", call, err, wantError)
 				}
-				if provider.DidNothing(err) {
+				isFollowed := status < http.StatusTemporaryRedirect
+				if isFollowed && provider.DidNothing(err) {
 					t.Errorf("%s: DidNothing is true for %v, want false", call, err)
 				}
 			}

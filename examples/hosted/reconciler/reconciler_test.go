@@ -19,6 +19,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
+	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/hosted/api"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 )
@@ -62,8 +63,9 @@ func newReconciler(t *testing.T, w *world, db *api.Database) *Reconciler {
 			WithStatusSubresource(db).
 			WithObjects(db, credentials).
 			Build(),
-		Provider:   &provider.Client{URL: "http://provider.test", HTTP: &http.Client{Transport: w}},
+		Provider:   &provider.Client{URL: "https://provider.test", HTTP: &http.Client{Transport: w}},
 		Cluster:    "berlin",
+		ClusterID:  keep.ClusterID{Override: "1"},
 		Poll:       10 * time.Second,
 		CreateWait: time.Hour,
 	}
@@ -108,6 +110,12 @@ func TestEachReconcileSendsOnlyWhatIsMissing(t *testing.T) {
 			Gigabytes:    int(db.Status.Gigabytes),
 			Secrets:      len(secrets.Items),
 			RequeueAfter: result.RequeueAfter,
+		}
+		jitter := got.RequeueAfter - want.RequeueAfter
+		if jitter > 0 && jitter <= want.RequeueAfter/5 {
+			got.RequeueAfter = want.RequeueAfter
+		} else if want.RequeueAfter > 0 {
+			t.Errorf("%s: got a jitter of %s, want up to a fifth", name, jitter)
 		}
 		wantEqual(t, fmt.Sprintf("%s (error: %v)", name, err), got, want)
 	}

@@ -1,0 +1,123 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package hosted_test
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// runCommandInStatus carries out the kubectl annotate command with which the Ready message ends.
+func (f *fixture) runCommandInStatus() {
+	f.Helper()
+	message := meta.FindStatusCondition(f.db.Status.Conditions, "Ready").Message
+	command := "kubectl annotate database.hosted.example.com shop -n " + f.db.Namespace + " --overwrite "
+	_, annotation, found := strings.Cut(message, command)
+	if !found {
+		f.Fatalf("got the message %q, want one with %q", message, command)
+	}
+	key, value, _ := strings.Cut(annotation, "=")
+	f.mergePatch(f.db, `{"metadata":{"annotations":{"`+key+`":"`+value+`"}}}`)
+}
+
+// replaceInCreations edits the body of each creation before the provider sees it.
+func (f *fixture) replaceInCreations(old, with string) {
+	f.interceptRequests(func(_ http.ResponseWriter, req *http.Request) bool {
+		if req.Method == http.MethodPost {
+			body, _ := io.ReadAll(req.Body) // without it, the creation is refused and the test fails
+			req.Body = io.NopCloser(bytes.NewReader(bytes.Replace(body, []byte(old), []byte(with), 1)))
+		}
+		return false
+	})
+}
+
+// The way out of a blocked deletion works in a terminating namespace, where no Secret can be created.
+func TestDeletionWaitsForForcedOutCredentials(t *testing.T) {
+	for _, wayOut := range []string{"forget", "Retain"} {
+		t.Run(wayOut, func(t *testing.T) {
+			f := newFixture(t)
+			f.createDatabase()
+			f.awaitReadyReason("Reconciled")
+			harness.Must(t, live.Delete(t.Context(), f.credentials))
+			f.mergePatch(f.credentials, `{"metadata":{"finalizers":null}}`)
+			f.awaitReadyReason("SecretMissing")
+
+			namespace := &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{Name: f.db.Namespace}}
+			harness.Must(t, live.Delete(t.Context(), f.db), live.Delete(t.Context(), namespace))
+			f.awaitReadyReason("SecretMissing")
+			if wayOut == "forget" {
+				f.runCommandInStatus()
+			} else {
+				f.mergePatch(f.db, `{"spec":{"deletionPolicy":"Retain"}}`)
+			}
+
+			f.awaitGone(f.db)
+			f.expectAtProvider(databases{created: 1, remaining: 1})
+		})
+	}
+}
+
+func TestDatabaseOfAnotherCluster(t *testing.T) {
+	stall := func(t *testing.T) *fixture {
+		t.Helper()
+		f := newFixture(t)
+		f.replaceInCreations(`"cluster":"`, `"cluster":"other-`)
+		f.createDatabase()
+		f.awaitReadyReason("OtherCluster")
+		return f
+	}
+
+	t.Run("is left by a deletion", func(t *testing.T) {
+		f := stall(t)
+		f.deleteDatabaseAndWait()
+
+		expect.Contains(t, "event", f.awaitEvent("OtherCluster"), "belongs to the cluster other-")
+		f.expectAtProvider(databases{created: 1, remaining: 1})
+	})
+	t.Run("can be moved", func(t *testing.T) {
+		f := stall(t)
+		f.runCommandInStatus()
+		f.awaitReadyReason("Reconciled")
+
+		var kubeSystem corev1.Namespace
+		harness.Must(t, live.Get(t.Context(), client.ObjectKey{Name: "kube-system"}, &kubeSystem))
+		expect.Equal(t, "tag", f.fake.Databases()[0].Cluster, string(kubeSystem.UID))
+	})
+}
+
+func TestProviderChangesTheName(t *testing.T) {
+	f := newFixtureWithCreateWait(t, time.Second)
+	f.replaceInCreations(`"name":"test.`, `"name":"`)
+	f.createDatabase()
+
+	f.awaitReadyReason("NotShown")
+	f.awaitMoreRequests(3)
+
+	f.expectAtProvider(databases{created: 1, remaining: 1})
+}
+
+func TestIgnoredUpdateIsNotReady(t *testing.T) {
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+
+	f.interceptRequests(func(_ http.ResponseWriter, req *http.Request) bool { return req.Method == http.MethodPut })
+	f.mergePatch(f.db, `{"spec":{"gigabytes":20}}`)
+	f.awaitReadyReason("Retrying")
+
+	f.interceptRequests(nil)
+	f.awaitReadyReason("Reconciled")
+}
