@@ -151,7 +151,7 @@ var omittedSuites = []omission{
 		name:   "integration/conformance",
 		reason: "compares with responses that were recorded on the embedded server's version of Kubernetes",
 	},
-	{name: "integration/debugpage", reason: "needs no API server"},
+	{name: "integration/debugpage", reason: "needs the simulated cluster, or no API server"},
 	{name: "envtest", reason: "tests how the embedded server is built and started"},
 	{name: "fault", reason: needsSnapshots},
 }

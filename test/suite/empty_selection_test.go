@@ -82,11 +82,11 @@ func TestErrorSaysWhereTheTestsAre(t *testing.T) {
 // Building the API server takes minutes, so only packages that start it may ask for it.
 func TestWhichPackagesNeedTheServer(t *testing.T) {
 	for pkg, want := range map[string]bool{
-		"./cache":                 false,
-		"./test/repository":       false,
-		"./test/apiserver/internal/nodes":  false,
-		"./test/integration/keep": true,
-		"./examples/greeter":      true,
+		"./cache":                         false,
+		"./test/repository":               false,
+		"./test/apiserver/internal/nodes": false,
+		"./test/integration/keep":         true,
+		"./examples/greeter":              true,
 	} {
 		steps, err := plan(root, shortMode, []string{pkg})
 		must(t, err)

@@ -94,19 +94,19 @@ func TestResultsAreReused(t *testing.T) {
 func TestWhichTestsLeaveTheirFolder(t *testing.T) {
 	packages := newReach(root)
 	for folder, want := range map[string]bool{
-		"test/integration/client":      false,
-		"test/integration/tracking":    false,
-		"test/apiserver/internal/nodes":         false,
-		"test/envtest":                 true, // runs programs other than the server
-		"test/integration/conformance": true, // reads a file of the root module
-		"test/integration/examples":    true, // builds the examples
-		"test/repository":              true,
-		"test/release":                 true,
-		"test/apiparity":               true,
-		"cmd/wherry":                   true,
-		"examples/operator/test/e2e":   true,
-		"test/operatortest":            true, // only through its imports
-		"nowhere":                      true, // cannot be read, so it gets the safe answer
+		"test/integration/client":       false,
+		"test/integration/tracking":     false,
+		"test/apiserver/internal/nodes": false,
+		"test/envtest":                  true, // runs programs other than the server
+		"test/integration/conformance":  true, // reads a file of the root module
+		"test/integration/examples":     true, // builds the examples
+		"test/repository":               true,
+		"test/release":                  true,
+		"test/apiparity":                true,
+		"cmd/wherry":                    true,
+		"examples/operator/test/e2e":    true,
+		"test/operatortest":             true, // only through its imports
+		"nowhere":                       true, // cannot be read, so it gets the safe answer
 	} {
 		if got := packages.leavesFolder(folder); got != want {
 			t.Errorf("%s: got %t, want %t", folder, got, want)
