@@ -123,6 +123,7 @@ var suites = []suite{
 		{name: "TestAdviceFinishesTheDeletionOfAnAccount", reason: needsCluster},
 		{name: "TestAccountOfATerminatingInstanceIsDroppedIfPossible", reason: needsCluster},
 		{name: "TestAccountThatWasNeverCreatedIsDeletedWithoutItsServer", reason: needsCluster},
+		{name: "TestRestoredAccountWaitsForItsServer", reason: needsCluster},
 		{name: "TestAccountOfSomebodyElseIsLeftAlone", reason: needsCluster},
 		{name: "TestAccountOutlivesItsInstance", reason: needsCluster},
 	}},

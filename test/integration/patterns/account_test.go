@@ -285,6 +285,25 @@ func TestAccountThatWasNeverCreatedIsDeletedWithoutItsServer(t *testing.T) {
 	f.awaitGone(late)
 }
 
+// A restore drops the status, but the Account has had an account, so its deletion still waits.
+func TestRestoredAccountWaitsForItsServer(t *testing.T) {
+	t.Parallel()
+	f := newInsideFixture(t)
+	f.suspend()
+	restored := newAccount(f.namespace.Name, f.account.Name)
+	restored.Annotations, restored.Finalizers = f.account.Annotations, f.account.Finalizers
+	mergePatch(t, f.account, `{"spec":{"deletionPolicy":"Retain"}}`)
+	f.delete(f.account)
+	f.awaitGone(f.account)
+	f.account = restored
+	create(t, restored)
+	f.awaitReason(restored, "InstanceDown")
+
+	f.delete(restored)
+
+	f.awaitAdvice()
+}
+
 // An account that the operator has not created is neither changed nor dropped.
 func TestAccountOfSomebodyElseIsLeftAlone(t *testing.T) {
 	t.Parallel()
