@@ -362,7 +362,7 @@ offline() {
 
 	go mod vendor
 	trap 'rm -rf vendor' EXIT
-	undeploy GOPROXY=off GOMODCACHE="$work/modules"
+	undeploy GOPROXY=off GOMODCACHE="$work/modules" GOOS=plan9 # as if set for a cross-compilation
 	gone
 }
 
