@@ -149,8 +149,8 @@ func TestRejectedObjectChangesNothing(t *testing.T) {
 	for name, tc := range map[string]struct{ manifest, wantErr string }{
 		"invalid object":    {configMap("name: Invalid, namespace: default"), "is invalid"},
 		"missing namespace": {configMap("name: a, namespace: missing"), `"missing" not found`},
-		"unknown kind":      {custom("Unknown", "v1", "name: a, namespace: default"), "no matches for kind"},
-		"no cert-manager":   {"apiVersion: cert-manager.io/v1\nkind: ClusterIssuer\nmetadata: {name: a}", "needs cert-manager"},
+		"unknown kind":      {custom("Unknown", "v1", "name: a, namespace: home"), "needs the API acme.io/v1"},
+		"no cert-manager":   {"apiVersion: cert-manager.io/v1\nkind: Issuer\nmetadata: {name: a, namespace: home}", "needs cert-manager"},
 	} {
 		_, err := f.make("deploy", forAllNamespaces("home"), tc.manifest)
 
