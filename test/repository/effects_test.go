@@ -52,10 +52,11 @@ func (c cause) isLinkedBy(p pkg) bool {
 	return p.ImportPath == c.path || slices.Contains(p.Deps, c.path)
 }
 
-// publicPackages returns the packages of the root module that are neither internal nor examples.
+// publicPackages returns the packages of the root module that are neither internal, nor examples,
+// nor commands.
 func publicPackages(t *testing.T) []pkg {
 	return slices.DeleteFunc(slices.Clone(packages(t)), func(p pkg) bool {
-		return slices.Contains(strings.Split(p.rel(), "/"), "internal") || within(p.rel(), "examples")
+		return slices.Contains(strings.Split(p.rel(), "/"), "internal") || within(p.rel(), "examples") || p.Name == "main"
 	})
 }
 
