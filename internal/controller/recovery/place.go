@@ -27,8 +27,8 @@ func placeOfPanic() (place string, panicked bool) {
 
 	// Match on file paths, because an inlined closure is named after its caller's package.
 	frame, more := frames.Next()
-	internalDir := path.Dir(path.Dir(frame.File)) + "/"
-	publicDir := path.Join(internalDir, "../../controller") + "/"
+	root := strings.TrimSuffix(path.Dir(frame.File), "internal/controller/recovery")
+	internalDir, publicDir := root+"internal/controller/", root+"controller/"
 
 	for more {
 		frame, more = frames.Next()
