@@ -158,3 +158,14 @@ func TestRejectedObjectChangesNothing(t *testing.T) {
 		expect.Equal(t, name+": created", f.kubectl("get namespace/home clusterrole/manager-role --ignore-not-found"), "")
 	}
 }
+
+// A binding cannot get another role, which the dry run must notice even if that role is new.
+func TestRenamedRoleChangesNothing(t *testing.T) {
+	f := newFixture(t)
+	f.mustMake("deploy", forAllNamespaces("home"))
+
+	_, err := f.make("deploy", strings.ReplaceAll(forAllNamespaces("home"), "name: manager-role", "name: renamed"))
+
+	wantErrorWith(t, err, "roleRef", "Nothing was changed")
+	expect.Equal(t, "the new role", f.kubectl("get clusterrole renamed --ignore-not-found"), "")
+}
