@@ -16,7 +16,8 @@ import (
 const ShipCommand = origin.Root + "/cmd/ship"
 
 // ReplaceRemovedCommands tells the user how to edit the lines that RemovedCommands returns.
-const ReplaceRemovedCommands = "Use $(SHIP) in these lines, as the targets chart, deploy and undeploy do in Wherry's examples/operator/Makefile"
+const ReplaceRemovedCommands = "Use $(SHIP) in these lines, " +
+	"as the targets chart, deploy and undeploy do in Wherry's examples/operator/Makefile"
 
 // removedCommand matches a use, outside a comment, of a command that ShipCommand has replaced.
 var removedCommand = regexp.MustCompile(
