@@ -87,10 +87,6 @@ func TestStatusTooLargeForARequestEndsReady(t *testing.T) {
 func TestStatusTooLargeForEtcdEndsReady(t *testing.T) {
 	f := newFixture(t)
 	tooLarge := strings.Repeat("x", 1600<<10)
-	probe := &Site{ObjectMeta: f.named("probe"), Spec: SiteSpec{Image: tooLarge}}
-	if liveClient.Create(t.Context(), probe) == nil {
-		t.Skip("the embedded server lacks etcd's size limit: make test-stock runs this test")
-	}
 
 	f.wantRejectedAddressToEndReady(tooLarge, "request is too large")
 }

@@ -28,8 +28,11 @@ func TestCleanupLimit(t *testing.T) {
 		"an omission":                  {deletion: unreadyOmission, want: subject.WholeTimeout},
 		"an invented value that waits": {deletion: unreadyChange, want: subject.LongWait},
 		"after a stuck ready object":   {stuckBefore: []stuckDeletion{{deletion: readyChange}}, deletion: readyChange, want: subject.LongWait},
-		"after a stuck unready object": {stuckBefore: []stuckDeletion{{deletion: unreadyOmission}}, deletion: readyChange, want: subject.WholeTimeout},
-		"after a stuck sample":         {stuckBefore: []stuckDeletion{{deletion: readySample}}, deletion: readyChange, want: subject.MediumWait},
+		"after a stuck unready object": {
+			stuckBefore: []stuckDeletion{{deletion: unreadyOmission}},
+			deletion:    readyChange, want: subject.WholeTimeout,
+		},
+		"after a stuck sample": {stuckBefore: []stuckDeletion{{deletion: readySample}}, deletion: readyChange, want: subject.MediumWait},
 	}
 	for name, tc := range tests {
 		expect.Equal(t, name, cleanupLimit(tc.deletion, tc.stuckBefore), tc.want)
