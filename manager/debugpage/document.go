@@ -73,22 +73,27 @@ func (d *document) text() string {
 				out.WriteString(strings.Join(wrap(f, textWidth), "\n") + "\n")
 			}
 		}
-		if len(s.rows) == 0 {
-			continue
-		}
-		if len(s.facts) > 0 {
-			out.WriteString("\n")
-		}
-		titles := row{}
-		for _, c := range s.columns {
-			titles.cells = append(titles.cells, strings.ToUpper(c.title))
-		}
-		for _, r := range append([]row{titles}, s.rows...) {
-			out.WriteString(r.text(s.columns, d.query.Has("all")))
+		if len(s.rows) > 0 {
+			out.WriteString(s.textTable(d.query.Has("all")))
 		}
 		if s.more != "" {
 			out.WriteString(s.more + ": " + s.moreLink + "\n")
 		}
+	}
+	return out.String()
+}
+
+func (s *section) textTable(unfolded bool) string {
+	var out strings.Builder
+	if len(s.facts) > 0 {
+		out.WriteString("\n")
+	}
+	titles := row{}
+	for _, c := range s.columns {
+		titles.cells = append(titles.cells, strings.ToUpper(c.title))
+	}
+	for _, r := range append([]row{titles}, s.rows...) {
+		out.WriteString(r.text(s.columns, unfolded))
 	}
 	return out.String()
 }

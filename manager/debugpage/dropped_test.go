@@ -133,3 +133,29 @@ func TestChangedObjectIsAtTheTop(t *testing.T) {
 	contains(t, words(page, "a?sort=name"), "Order: by name.", "STATE x/gone-0")
 	contains(t, getHTML(page, "a?sort=last"), `aria-sort="descending"><a id="controller:a:3" href="?sort=last">Last run`)
 }
+
+// Where the overview has room, it still leaves deleted objects to the controller's page and the
+// search, unless they need attention.
+func TestOverviewOnlyCountsDeletedObjects(t *testing.T) {
+	done := []debugpage.Run{successfulRun()}
+	objects := []debugpage.Object{
+		{Name: "x/web", Runs: done},
+		{Name: "x/gone-but-running", Runs: done, RunningSince: time.Now()},
+	}
+	for i := range 20 {
+		objects = append(objects, debugpage.Object{Name: fmt.Sprint("x/gone-for-good-", i), Runs: done})
+	}
+	page := newPage(debugpage.Process{})
+	page.Show(&reporterWithDeletions{reporter{debugpage.Controller{Name: "a", Workers: 1, Objects: objects}}}, true)
+
+	for _, path := range []string{overviewPath, overviewPath + "?sort=name"} {
+		contains(t, words(page, path), "x/web", "x/gone-but-running", "and 20 more, including 20 deleted")
+		lacks(t, words(page, path), "x/gone-for-good")
+	}
+	contains(t, words(page, "a"), "x/gone-for-good-19")
+	contains(t, words(page, overviewPath+"?q=good"), "x/gone-for-good-19")
+
+	page.Show(&reporterWithDeletions{reporter{debugpage.Controller{Name: "b", Workers: 1, Objects: objects[2:]}}}, true)
+	contains(t, words(page, overviewPath), "20 deleted objects")
+	contains(t, getHTML(page, overviewPath), `href="/debug/controllers/b">20 deleted objects`)
+}

@@ -81,10 +81,17 @@ func (w *htmlWriter) section(s *section) {
 		problem, is := strings.CutPrefix(f, "! ")
 		w.put(`<p class="%s">%s</p>`, problemClass[is], problem)
 	}
-	if len(s.rows) == 0 {
-		return
+	if len(s.rows) > 0 {
+		w.table(s, id)
 	}
+	if s.more != "" {
+		w.WriteString(`<p>`)
+		w.link(id+":more", s.moreLink, s.more)
+		w.WriteString(`</p>`)
+	}
+}
 
+func (w *htmlWriter) table(s *section, id string) {
 	w.WriteString(`<table><thead><tr>`)
 	for i, c := range s.columns {
 		w.put(`<th style="width:%s%%"`, fmt.Sprint(c.width))
@@ -99,12 +106,6 @@ func (w *htmlWriter) section(s *section) {
 		w.row(&s.rows[i], s.columns, id)
 	}
 	w.WriteString(`</tbody></table>`)
-
-	if s.more != "" {
-		w.WriteString(`<p>`)
-		w.link(id+":more", s.moreLink, s.more)
-		w.WriteString(`</p>`)
-	}
 }
 
 func (w *htmlWriter) row(r *row, columns []column, sectionID string) {

@@ -91,6 +91,9 @@ func (o *Object) row(now time.Time, by order) row {
 	return r
 }
 
+// deletedTier is the tier of a deleted object that needs no attention.
+const deletedTier = -1
+
 // tier ranks an object by how much attention its state needs.
 func (o *Object) tier(isProblem bool) int {
 	switch {
@@ -103,7 +106,7 @@ func (o *Object) tier(isProblem bool) int {
 	case o.waiting() != "":
 		return 1
 	case o.deleted:
-		return -1
+		return deletedTier
 	}
 	return 0
 }

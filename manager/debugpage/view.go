@@ -42,7 +42,8 @@ func (c *Controller) view(now time.Time, q query) *document {
 	return &document{title: "Controller " + c.Name, up: q.link(Path), updated: now, query: q, sections: append(alone.summary(now, q, true), c.section(now, q, false))}
 }
 
-// section shows a controller and its objects; if short is set, only the first ones.
+// section shows a controller and its objects. If short is set, it shows only the first ones, and
+// only counts the deleted ones that need no attention.
 func (c *Controller) section(now time.Time, q query, short bool) section {
 	by := orderOf(q)
 	s := section{title: c.Name, link: q.link(Path + c.Name), columns: objectColumns(q, by)}
@@ -56,10 +57,18 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 			busy++
 		}
 	}
+
+	deleted := 0
 	for _, o := range q.matching(c.Objects) {
-		s.rows = append(s.rows, o.row(now, by))
-		s.rows[len(s.rows)-1].link = q.link(Path + c.Name + "/" + o.Name)
+		r := o.row(now, by)
+		if short && o.tier(r.problem) == deletedTier {
+			deleted++
+			continue
+		}
+		r.link = q.link(Path + c.Name + "/" + o.Name)
+		s.rows = append(s.rows, r)
 	}
+
 	queue := fmt.Sprintf("%d of %s busy. Queue: %d delayed", busy, counted(c.Workers, "worker"), c.Delayed)
 	for _, priority := range slices.Backward(slices.Sorted(maps.Keys(c.Ready))) {
 		queue += fmt.Sprintf(", %d ready with priority %d", c.Ready[priority], priority)
@@ -78,6 +87,12 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 		s.facts = append(s.facts, "Order: "+orders[by]+".")
 	}
 	s.rank(short, s.link)
+	if deleted > 0 {
+		s.more, s.moreLink = fmt.Sprintf("and %d more, including %d deleted", len(c.Objects)-len(s.rows), deleted), s.link
+		if len(s.rows) == 0 {
+			s.more = counted(deleted, "deleted object")
+		}
+	}
 	return s
 }
 
