@@ -3,7 +3,11 @@
 
 package history
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/wherry-dev/wherry/manager/debugpage"
+)
 
 // maxBytes limits the size of the runs that a Recorder keeps, of all objects together.
 const maxBytes = 16 << 20
@@ -49,13 +53,26 @@ func (r *Recorder[request]) dropObject() {
 	count(&r.droppedFailing, least.runs.failing)
 }
 
-// urgency ranks the objects to keep: those that run, then those that fail, then those that wait.
+// noteDeletion updates o.gone from the causes of a run. That is only a guess, because a child can
+// have the name of its owner, but it merely decides which record is dropped first.
+func (o *object) noteDeletion(causes []debugpage.Cause) {
+	for _, c := range causes {
+		if c.Object == o.name {
+			o.gone = c.Event == "deleted"
+		}
+	}
+}
+
+// urgency ranks the objects to keep: those that run, then those that fail, then those that wait,
+// and deleted ones last.
 func (o *object) urgency() int {
 	switch {
 	case o.running:
 		return 3
 	case o.runs.failing:
 		return 2
+	case o.gone:
+		return -1
 	case o.runs.waiting:
 		return 1
 	}

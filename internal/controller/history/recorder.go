@@ -58,6 +58,7 @@ type object struct {
 	running bool
 	runs    runLog
 	late    bool    // other objects had been dropped before it was added, so it may have been one of them
+	gone    bool    // the latest event about an object of this name was its deletion
 	window  *window // set while the key runs often
 	loop    *loop
 	suspect int // runs in a row that can be a loop
@@ -200,6 +201,7 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	o := run.object
 	o.running = false
 	if r.all.Load() {
+		o.noteDeletion(run.record.Causes)
 		o.runs.add(run.entry())
 		r.limitBytes()
 	}

@@ -4,6 +4,7 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -29,10 +30,11 @@ import (
 
 // A script describes one reconcile for play.
 type script struct {
-	updated string   // the object whose update causes it; empty for no cause
-	fields  []string // of that update
-	own     bool     // the controller made the update
-	deletes int      // the number of pods that it deletes
+	updated string              // the object whose update causes it; empty for no cause
+	event   priorityqueue.Event // of that object, if it is not an update
+	fields  []string            // of that update
+	own     bool                // the controller made the update
+	deletes int                 // the number of pods that it deletes
 	err     error
 }
 
@@ -56,7 +58,8 @@ func play(recorder *Recorder[string], key string, s script) {
 			claimVersion(id, claim{controller: recorder.name})
 		}
 		change := &priorityqueue.Change{Kind: "Pod", Fields: s.fields, IDs: []string{id}, Shown: true}
-		queue.AddWithCause(priorityqueue.AddOpts{}, priorityqueue.Cause{Source: "test", Event: priorityqueue.Updated, Change: change}, key)
+		cause := priorityqueue.Cause{Source: "test", Event: cmp.Or(s.event, priorityqueue.Updated), Change: change}
+		queue.AddWithCause(priorityqueue.AddOpts{}, cause, key)
 	}
 
 	taken, _ := queue.Take()
@@ -221,6 +224,30 @@ func TestDroppedObjectsAreCounted(t *testing.T) {
 	objects := recorder.State().Objects
 	expect.Equal(t, "the last object", objects[maxObjects-1].Name, "healthy")
 	expect.Equal(t, "it may lack runs", objects[maxObjects-1].MayLackRuns, true)
+}
+
+// Any number of short-lived objects cannot push out the record of one that exists, even if that has
+// been idle all the time.
+func TestDeletedObjectsAreDroppedFirst(t *testing.T) {
+	recorder := newShownRecorder()
+	play(recorder, "idle", script{})
+	play(recorder, "lost a pod", script{updated: "pod", event: priorityqueue.Deleted})
+	play(recorder, "recreated", script{updated: "recreated", event: priorityqueue.Deleted})
+	play(recorder, "recreated", script{updated: "recreated", event: priorityqueue.Created})
+
+	for i := range 2 * maxObjects {
+		job := fmt.Sprint("short-lived-", i)
+		play(recorder, job, script{updated: job, event: priorityqueue.Deleted})
+		play(recorder, job, script{updated: "its pod", event: priorityqueue.Deleted})
+	}
+
+	var existing []string
+	for _, o := range recorder.State().Objects {
+		if !strings.HasPrefix(o.Name, "short-lived-") {
+			existing = append(existing, o.Name)
+		}
+	}
+	expect.Equal(t, "existing objects with a record", existing, []string{"idle", "lost a pod", "recreated"})
 }
 
 // When the runs exceed maxBytes, idle objects lose their older runs, but none loses its state.
