@@ -55,8 +55,8 @@ type Change struct {
 	Kind       string   // such as "Pod"
 	Fields     []string // fields that an update changed, such as "spec.replicas"
 	MoreFields int      // the number of changed fields that Fields omits
-	StatusOnly bool     // an update changed nothing but the status
 	IDs        []string // of the first merged changes, by which package history finds the authors
+	StatusOnly bool     // an update changed nothing but the status
 
 	// Shown is set if the debug page shows the change. The queue then keeps more causes and IDs.
 	Shown bool

@@ -54,7 +54,7 @@ func TestCausesAreDividedByObjectAndAuthor(t *testing.T) {
 	}}
 	creations := &priorityqueue.Change{Kind: "Pod", IDs: []string{changeBy(self, "job")}}
 	resynced := types.NamespacedName{Namespace: "ns", Name: "idle"}
-	run := &Run{controller: self, missed: 7, causes: []priorityqueue.Cause{
+	run := &Run{controller: self, shown: true, missed: 7, causes: []priorityqueue.Cause{
 		{Event: priorityqueue.Updated, Count: 6, Change: updates},
 		{Event: priorityqueue.Created, Count: 5, Change: creations},
 		{Event: priorityqueue.Resynced, Count: 2, Object: resynced},

@@ -19,6 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
 // A Recorder's memory must stay bounded. This test exceeds each limit that State does not show, and
@@ -50,19 +51,18 @@ func TestEachLimit(t *testing.T) {
 		recorder.End(run, "success", 0, nil)
 		observeDelete(run, "Kind0", "late") // A write after End must not be counted.
 
-		causes, writes := run.record.Causes, run.record.Writes
+		change, writes := run.causes[0].Change, run.record.Writes
 		expect.Equal(t, "events", len(run.events), 100)
 		expect.Equal(t, "effects", len(run.effects), 100)
-		expect.Equal(t, "identified events", len(run.causes[0].Change.IDs), 8)
-		expect.Equal(t, "fields of a cause", len(causes[0].Fields), 10)
-		expect.Equal(t, "length of a path", len(causes[0].Fields[0]), 120)
+		expect.Equal(t, "identified events", len(change.IDs), 8)
+		expect.Equal(t, "fields of a cause", len(change.Fields), 10)
+		expect.Equal(t, "length of a path", len(change.Fields[0]), 120)
 		expect.Equal(t, "lines about writes", len(writes), 1)
 		expect.Equal(t, "fields of a window", len(followed.window.fields), 200)
 		expect.Equal(t, "versions", versions.Len(), 4096)
 
-		// The identified objects get a line each, and the next line counts the rest.
-		const named = 8
-		expect.Equal(t, "events without a name", causes[named].Count, events-named)
+		// Without the debug page, nobody reads the names of the objects.
+		expect.Equal(t, "causes", run.record.Causes, []debugpage.Cause{{Event: "updated", Count: events}})
 
 		// Idle objects make room for new ones.
 		time.Sleep(period)
