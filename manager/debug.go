@@ -4,11 +4,28 @@
 package manager
 
 import (
+	"net"
+	"os"
+	"strings"
+
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
+
+// listenForDebugPage opens address. If that asks for any port, it first tries the one that make run
+// prefers.
+func (o *Options) listenForDebugPage(address string) (net.Listener, error) {
+	host, isAnyPort := strings.CutSuffix(address, ":0")
+	if port := os.Getenv(testcontract.DebugPortVariable); isAnyPort && port != "" {
+		if listener, err := o.listen(host + ":" + port); err == nil {
+			return listener, nil
+		}
+	}
+	return o.listen(address)
+}
 
 // describe returns what the debug page shows besides controllers.
 func (m *controllerManager) describe() (p debugpage.Process) {

@@ -6,6 +6,7 @@ package manager
 import (
 	"encoding/json"
 	"errors"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,36 @@ func TestDebugPageShowsAWrappedCache(t *testing.T) {
 	}
 
 	expect.Equal(t, "kinds on the page", shownKinds, []string{"ConfigMap"})
+}
+
+// The port that make run prefers never makes New fail, and never replaces one that the user chose.
+func TestDebugPagePrefersThePortOfMakeRun(t *testing.T) {
+	tests := map[string]struct{ variable, address, taken, want string }{
+		"free port":        {variable: "6061", address: "127.0.0.1:0", want: "127.0.0.1:6061"},
+		"taken port":       {variable: "6061", address: "127.0.0.1:0", taken: "127.0.0.1:6061", want: "127.0.0.1:0"},
+		"the user's port":  {variable: "6061", address: "127.0.0.1:6060", want: "127.0.0.1:6060"},
+		"without make run": {address: "127.0.0.1:0", want: "127.0.0.1:0"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("WHERRY_DEBUG_PORT", tc.variable)
+			server := newTestServer(0)
+			options := server.options()
+			options.HealthProbeBindAddress, options.PprofBindAddress = ":0", tc.address
+			var opened []string
+			options.listen = func(address string) (net.Listener, error) {
+				if address == tc.taken {
+					return nil, errors.New("address already in use")
+				}
+				opened = append(opened, address)
+				return newMemListener(), nil
+			}
+
+			server.newManager(t, options)
+
+			expect.Equal(t, "addresses of the probes and the page", opened, []string{":0", tc.want})
+		})
+	}
 }
 
 // The page, which the pprof server serves, follows a change of the leader.

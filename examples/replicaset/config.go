@@ -40,8 +40,6 @@ func loadConfig() (*config, error) {
 	}
 	ctrl.SetLogger(zap.New(zap.UseFlagOptions(&set.logs)))
 
-	set.preferFixedDebugPort(sampleDebugAddress)
-
 	cfg := &config{settings: set, options: set.manager()}
 	cfg.rest, err = ctrl.GetConfig()
 	if err != nil {

@@ -24,10 +24,6 @@ const (
 	loopback  = "127.0.0.1"
 	// webhooksOff is the port that disables the webhook server.
 	webhooksOff = -1
-
-	anyPort = loopback + ":0"
-	// sampleDebugAddress leaves port 6060 to kubectl port-forward, as the guides use it.
-	sampleDebugAddress = loopback + ":6061"
 )
 
 // settings contains the flags. Common flags have the same names as in kubebuilder's scaffold.
@@ -57,7 +53,7 @@ func newSettings(set *flag.FlagSet, args []string) (*settings, error) {
 	set.StringVar(&s.metricsName, "metrics-cert-name", "tls.crt", "`FILE` name of the metrics server's certificate.")
 	set.StringVar(&s.metricsKey, "metrics-cert-key", "tls.key", "`FILE` name of the metrics server's key.")
 	set.StringVar(&s.probeAddress, "health-probe-bind-address", "0", "`ADDRESS` for /healthz and /readyz, such as :8081. 0 disables them.")
-	set.StringVar(&s.pprofAddress, "pprof-bind-address", anyPort, "`ADDRESS` of /debug/controllers/ and profiles. Port 0 is any free port, and --sample prefers 6061. 0 disables them.")
+	set.StringVar(&s.pprofAddress, "pprof-bind-address", loopback+":0", "`ADDRESS` of /debug/controllers/ and profiles. Port 0 is any free port. 0 disables them.")
 	set.BoolVar(&s.leaderElect, "leader-elect", false, "Run the controller in only one of several replicas.")
 	set.StringVar(&s.leaseNamespace, "leader-election-namespace", "default", "`NAMESPACE` of the lease.")
 	set.IntVar(&s.shards, "shards", 0, "`NUMBER` of shards that the replicas divide among themselves. 0 means that one replica does all the work.")
@@ -81,18 +77,6 @@ func newSettings(set *flag.FlagSet, args []string) (*settings, error) {
 		return nil, fmt.Errorf("--shards %d is not a number of shards: use a positive number, or 0 for no shards", s.shards)
 	}
 	return s, nil
-}
-
-// preferFixedDebugPort serves the debug page of make run at address if that is free, so that an
-// open tab survives a restart. Without --sample, several replicas may start at once, and would all
-// find the address free.
-func (s *settings) preferFixedDebugPort(address string) {
-	if !s.sample || s.pprofAddress != anyPort {
-		return
-	}
-	if l, err := net.Listen("tcp", address); err == nil && l.Close() == nil {
-		s.pprofAddress = address
-	}
 }
 
 // manager returns the manager's options.

@@ -8,6 +8,8 @@ import (
 	"hash/crc32"
 	"net"
 	"slices"
+
+	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 const (
@@ -39,4 +41,14 @@ func preferDebugAddress(args []string, address string) []string {
 		return args
 	}
 	return slices.Concat([]string{debugFlag + address}, args[1:])
+}
+
+// debugPortVariable returns the variable, as NAME=value, that tells the operator which port to
+// prefer for its debug page.
+//
+// The port depends on the data directory, so that an open tab keeps showing the same project. It
+// lies outside the ranges from which the cluster and the operator get their other ports.
+func debugPortVariable(dataDir string) string {
+	const firstPort, ports = 6100, 200
+	return fmt.Sprintf("%s=%d", testcontract.DebugPortVariable, firstPort+crc32.ChecksumIEEE([]byte(dataDir))%ports)
 }
