@@ -185,7 +185,7 @@ func (f *moveFixture) secret() *corev1.Secret {
 }
 
 // awaitStatus waits until the status consists of the phase, if there is one, and the conditions in
-// want, as in "Running Ready=True/Running".
+// want, as in "Running Ready=True/Running". It ignores the record of the password.
 func (f *moveFixture) awaitStatus(want string) {
 	f.Helper()
 	eventually(f.T, "the status matches", func() error {
@@ -194,7 +194,9 @@ func (f *moveFixture) awaitStatus(want string) {
 
 		got := stored.Status.Phase
 		for _, condition := range stored.Status.Conditions {
-			got += fmt.Sprintf(" %s=%s/%s", condition.Type, condition.Status, condition.Reason)
+			if condition.Type != "HasData" {
+				got += fmt.Sprintf(" %s=%s/%s", condition.Type, condition.Status, condition.Reason)
+			}
 		}
 		if strings.TrimSpace(got) != want {
 			return fmt.Errorf("got %q, want %q", got, want)

@@ -159,7 +159,8 @@ func TestRefusedAnnotationIsLoggedOnceAndWrittenAfterARestart(t *testing.T) {
 		return func(ctx context.Context) error {
 			site := &Site{ObjectMeta: f.named("a")}
 			f.reload(site)
-			_, err := keep.Status(ctrl.LoggerInto(ctx, ctrl.LoggerFrom(logCtx)), c, site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
+			ctx = ctrl.LoggerInto(ctx, ctrl.LoggerFrom(logCtx))
+			_, err := keep.Status(ctx, c, site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
 				return ctrl.Result{}, dataSet.Apply(ctx, c, site, f.database("1")...)
 			})
 			return err
