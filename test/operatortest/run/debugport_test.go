@@ -4,31 +4,15 @@
 package main
 
 import (
-	"net"
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// make run keeps the address of its debug page across restarts, unless another program has it. The
-// user's own arguments come last, so they still win.
-func TestDebugPagePrefersAFixedPort(t *testing.T) {
-	other, err := net.Listen("tcp", "127.0.0.1:0")
-	harness.Must(t, err)
-	fixed := other.Addr().String()
-	args := []string{anyDebugPort, debugFlag + "0"}
-
-	expect.Equal(t, "arguments while the port is taken", preferDebugAddress(args, fixed), args)
-
-	harness.Must(t, other.Close())
-	expect.Equal(t, "arguments while the port is free", preferDebugAddress(args, fixed), []string{debugFlag + fixed, debugFlag + "0"})
-	expect.Equal(t, "arguments without the flag", preferDebugAddress([]string{"--zap-devel"}, fixed), []string{"--zap-devel"})
-}
-
+// make run keeps the port of its debug page across restarts, and another project gets another one.
 func TestEachDataDirectoryHasItsOwnDebugPort(t *testing.T) {
-	shop := debugAddress("/shop/.wherry")
+	shop := debugPortVariable("/shop/.wherry")
 
-	expect.Equal(t, "address at the next start", debugAddress("/shop/.wherry"), shop)
-	expect.Equal(t, "another project has the same address", debugAddress("/blog/.wherry") == shop, false)
+	expect.Equal(t, "variable at the next start", debugPortVariable("/shop/.wherry"), shop)
+	expect.Equal(t, "another project has the same port", debugPortVariable("/blog/.wherry") == shop, false)
 }
