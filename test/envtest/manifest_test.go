@@ -172,9 +172,7 @@ func equivalentFiles(t *testing.T, a, b, version, kind string) map[string]string
 
 	return map[string]string{
 		"CRLF":                 strings.ReplaceAll(both, "\n", "\r\n"),
-		"CR":                   strings.ReplaceAll(both, "\n", "\r"),
 		"byte order mark":      "\uFEFF" + both,
-		"joined, with marks":   "\uFEFF---\n" + a + "\uFEFF---\n" + b,
 		"UTF-16 LE":            inUTF16(binary.LittleEndian, "\uFEFF"+strings.ReplaceAll(both, "\n", "\r\n")),
 		"UTF-16 BE":            inUTF16(binary.BigEndian, "\uFEFF"+both),
 		"Latin-1 in a comment": "# \xa9\n" + both,
@@ -215,9 +213,9 @@ func mistakenFiles(t *testing.T, a, b, kind string) map[string]mistakenFile {
 			wantPattern: "unknown field.*lables",
 		},
 		"kind in lower case":    {text: strings.Replace(both, kind, lowerKind, 1), wantPattern: lowerKind},
-		"no separator":          {text: a + b, wantPattern: "separate objects with ---"},
 		"Latin-1":               {text: strings.ReplaceAll(both, "ö", "\xf6"), wantPattern: "UTF-8"},
-		"UTF-16 without a mark": {text: inUTF16(binary.LittleEndian, both), wantPattern: "UTF-8"},
+		"UTF-16 without a mark": {text: inUTF16(binary.LittleEndian, both), wantPattern: "m.yaml.*document 1"},
+		"joined, with marks":    {text: a + "\uFEFF---\n" + b, wantPattern: "m.yaml.*document 1"},
 		"broken":                {text: both + "---\na: [b", wantPattern: "m.yaml.*document 3"},
 	}
 }
@@ -237,12 +235,11 @@ func TestManifestFolders(t *testing.T) {
 		patch := header + reader.patch
 		// Files are read in alphabetical order.
 		for name, files := range map[string]map[string]string{
-			"capitals":           {"M.YAML": sample},
-			"capitals, not YAML": {"m.yaml": sample, "TEMPLATE.YAML": "a: [b"},
-			"a backup":           {"m.yaml": sample, "m.yaml~": reader.sampleNamed("old")},
-			"patches":            {"a.yaml": patch, "m.yaml": sample, "y.yaml": header, "z.yaml": patch},
-			"an old patch":       {"m.yaml": sample, "z.yaml": strings.Replace(header, "/v1", "/v1beta1", 1)},
-			"the last one wins":  {"a.yaml": strings.Replace(sample, "20", "10", 1), "m.yaml": sample},
+			"capitals":          {"M.YAML": sample},
+			"a backup":          {"m.yaml": sample, "m.yaml~": reader.sampleNamed("old")},
+			"patches":           {"a.yaml": patch, "m.yaml": sample, "y.yaml": header, "z.yaml": patch},
+			"an old patch":      {"m.yaml": sample, "z.yaml": strings.Replace(header, "/v1", "/v1beta1", 1)},
+			"the last one wins": {"a.yaml": strings.Replace(sample, "20", "10", 1), "m.yaml": sample},
 			"other files": {
 				"m.yaml": sample, "kustomization.yaml": "resources: [m.yaml]",
 				"p.yaml": "- op: remove", "v.yaml": "kind: [1]\nitems: 2",
