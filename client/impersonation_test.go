@@ -8,8 +8,11 @@ import (
 	"net/http"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -53,15 +56,36 @@ func TestImpersonationWithAnHTTPClient(t *testing.T) {
 	}
 }
 
-// Either user may be the more powerful one, so New must not choose.
-func TestImpersonationOfTwoUsersIsRefused(t *testing.T) {
+// Either identity may be the more powerful one, so New must not choose.
+func TestImpersonationOfTwoIdentitiesIsRefused(t *testing.T) {
+	tests := map[string]rest.ImpersonationConfig{
+		"another user":  {UserName: "operator"},
+		"another group": {UserName: "tenant", Groups: []string{"admins"}},
+	}
+	for name, ofHTTPClient := range tests {
+		t.Run(name, func(t *testing.T) {
+			server := servertest.New()
+			config := server.Config()
+			config.Impersonate.UserName = "tenant"
+
+			_, err := New(config, Options{HTTPClient: httpClientAs(t, server, ofHTTPClient)})
+
+			expect.Contains(t, "error", fmt.Sprint(err), "the config impersonates {UserName:tenant ")
+			expect.Contains(t, "error", fmt.Sprint(err), "HTTPClient impersonates {UserName:"+ofHTTPClient.UserName)
+		})
+	}
+}
+
+// Programs make a REST client for what a Client cannot do, such as exec.
+func TestRESTClientImpersonatesWithAnHTTPClient(t *testing.T) {
 	server := servertest.New()
-	httpClient := httpClientAs(t, server, rest.ImpersonationConfig{UserName: "operator"})
 	config := server.Config()
 	config.Impersonate.UserName = "tenant"
+	kind, codecs := corev1.SchemeGroupVersion.WithKind("Pod"), serializer.CodecFactory{}
+	c, err := apiutil.RESTClientForGVK(kind, true, true, config, codecs, server.HTTPClient())
+	noError(t, err)
 
-	_, err := New(config, Options{HTTPClient: httpClient})
+	noError(t, c.Get().Resource("pods").Do(t.Context()).Error())
 
-	want := `the config impersonates "tenant", but HTTPClient impersonates "operator"`
-	expect.Contains(t, "error", fmt.Sprint(err), want)
+	expect.Equal(t, "user", server.Requests()[0].Header.Get("Impersonate-User"), "tenant")
 }

@@ -15,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/internal/client/impersonation"
 )
 
 var (
@@ -50,7 +52,7 @@ func SpeaksProtobuf(kind schema.GroupVersionKind) bool {
 //
 // CBOR replaces JSON as client-go's feature gates and config say, for typed objects only if codecs support it.
 //
-// config is copied; httpClient is required.
+// config is copied; httpClient is required. The config's Impersonate applies, as it does for a client.
 func RESTClientForGVK(
 	kind schema.GroupVersionKind,
 	forceDisableProtoBuf bool,
@@ -62,6 +64,11 @@ func RESTClientForGVK(
 	if config == nil || httpClient == nil {
 		return nil, fmt.Errorf("create REST client for %s: config and httpClient must not be nil", kind)
 	}
+	httpClient, err := impersonation.Client(config, httpClient)
+	if err != nil {
+		return nil, fmt.Errorf("create REST client for %s: %w", kind, err)
+	}
+
 	cfg := rest.CopyConfig(config)
 	cfg.APIPath, cfg.GroupVersion = apiPath(kind.Group), &schema.GroupVersion{Group: kind.Group, Version: kind.Version}
 	if cfg.UserAgent == "" {

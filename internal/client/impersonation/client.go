@@ -16,30 +16,36 @@ import (
 )
 
 // Client returns an HTTP client like c that impersonates as config says. It returns c itself if
-// config has no impersonation, or if c is nil.
+// config has no impersonation, if c already has the same one, or if c is nil.
 //
-// It fails if c already impersonates another user, because choosing either could grant more than
-// the program has intended.
+// It fails if c already impersonates another identity, because choosing either could grant more
+// than the program has intended. It can tell only if each transport around client-go's has the
+// method WrappedRoundTripper. Otherwise config wins.
 func Client(config *rest.Config, c *http.Client) (*http.Client, error) {
 	wanted := transport.ImpersonationConfig(config.Impersonate)
 	isSet := wanted.UserName != "" || wanted.UID != "" || len(wanted.Groups) > 0 || len(wanted.Extra) > 0
 	if !isSet || c == nil {
 		return c, nil
 	}
-	if user := userOf(c.Transport); user != "" && user != wanted.UserName {
-		return nil, fmt.Errorf("the config impersonates %q, but HTTPClient impersonates %q: "+
-			"leave HTTPClient nil, or clear Impersonate in the config", wanted.UserName, user)
-	}
 
-	// If c impersonates too, its transport sees these headers, and does not add them again.
-	wrapped := *c
-	wrapped.Transport = transport.NewImpersonatingRoundTripper(wanted, watchhttp.TransportOf{Client: c})
-	return &wrapped, nil
+	switch held, asked := identityOf(c.Transport), describe(wanted); held {
+	case "":
+		wrapped := *c
+		wrapped.Transport = transport.NewImpersonatingRoundTripper(wanted, watchhttp.TransportOf{Client: c})
+		return &wrapped, nil
+	case asked:
+		// The outermost impersonation wins, so a second one would override any that the program
+		// wraps around c's transport later.
+		return c, nil
+	default:
+		return nil, fmt.Errorf("the config impersonates %s, but HTTPClient impersonates %s: "+
+			"leave HTTPClient nil, or clear Impersonate in the config", asked, held)
+	}
 }
 
-// userOf returns the user that client-go's wrapper in rt impersonates, or "" if it finds none. The
-// wrapper has no method for that, so this reads its field.
-func userOf(rt http.RoundTripper) string {
+// identityOf describes whom client-go's wrapper in rt impersonates, or returns "" if it finds none.
+// The wrapper has no method for that, so this reads its field.
+func identityOf(rt http.RoundTripper) string {
 	impersonating := reflect.TypeOf(transport.NewImpersonatingRoundTripper(transport.ImpersonationConfig{}, nil))
 	for reflect.TypeOf(rt) != impersonating {
 		wrapper, ok := rt.(utilnet.RoundTripperWrapper)
@@ -51,8 +57,12 @@ func userOf(rt http.RoundTripper) string {
 
 	for _, field := range reflect.ValueOf(rt).Elem().Fields() {
 		if field.Type() == reflect.TypeFor[transport.ImpersonationConfig]() {
-			return field.FieldByName("UserName").String()
+			return describe(field)
 		}
 	}
 	return ""
 }
+
+// describe prints a transport.ImpersonationConfig, or a reflect.Value that holds one. The value of
+// an unexported field can be printed, but not extracted.
+func describe(identity any) string { return fmt.Sprintf("%+v", identity) }
