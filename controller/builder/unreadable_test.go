@@ -16,13 +16,16 @@ import (
 	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/config"
@@ -120,5 +123,35 @@ func TestListByIndexWithAnUnreadableObject(t *testing.T) {
 		})
 		const advice = "a map function must pass its ctx to List"
 		expect.Equal(t, "lines with advice", strings.Count(f.log.String(), advice), 1)
+	})
+}
+
+// A source of the program's own passes its context to a map function, which must keep its events.
+func TestListByIndexInTheHandlerOfACustomSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newIndexFixture(t)
+		mapper := handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, _ client.Object) []reconcile.Request {
+			f.list(ctx, "map function")
+			return []reconcile.Request{{}}
+		})
+		custom := source.Func(func(ctx context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+			mapper.Generic(ctx, event.GenericEvent{Object: &corev1.ConfigMap{}}, queue)
+			return nil
+		})
+		reconciler := reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+			f.list(ctx, "reconciler")
+			return reconcile.Result{}, nil
+		})
+		err := builder.ControllerManagedBy(f.Manager).Named("users").WatchesRawSource(custom).Complete(reconciler)
+		expect.ErrorIs(t, "Complete", err, nil)
+
+		ctx, stop := context.WithTimeout(t.Context(), 10*time.Second)
+		defer stop()
+		expect.ErrorIs(t, "Start", f.Start(ctx), nil)
+
+		expect.Equal(t, "results", f.results, map[string]string{
+			"map function": "1 found, error <nil>",
+			"reconciler":   "fails at b/bad",
+		})
 	})
 }
