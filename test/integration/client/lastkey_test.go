@@ -12,6 +12,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -156,4 +157,25 @@ func TestMapInASpecIsRemovedAsAWhole(t *testing.T) {
 	must(t, c.Patch(t.Context(), changed, client.MergeFrom(read)))
 
 	expect.Equal(t, "keys", m.keysIn(t, changed), "no map")
+}
+
+// Naming the keys keeps an optimistic lock, and also applies to a patch of the status, through which
+// built-in kinds accept annotations.
+func TestRemovingTheLastKeyWithALockOrThroughTheStatus(t *testing.T) {
+	t.Parallel()
+	c := newClient(t, client.Options{})
+	m := sharedMap{path: []string{"metadata", "annotations"}}
+	read := deployment(namespace(t, c), "web")
+	must(t, c.Create(t.Context(), read))
+	must(t, c.Patch(t.Context(), read, m.addKey(t, "mine")))
+	must(t, c.Patch(t.Context(), read.DeepCopy(), m.addKey(t, "theirs")))
+
+	locked := client.MergeFromWithOptions(read, client.MergeFromWithOptimisticLock{})
+	if err := c.Patch(t.Context(), m.withoutKeys(t, read), locked); !apierrors.IsConflict(err) {
+		t.Errorf("patch with a stale lock: got %v, want a conflict", err)
+	}
+
+	changed := m.withoutKeys(t, read)
+	must(t, c.Status().Patch(t.Context(), changed, client.MergeFrom(read)))
+	expect.Equal(t, "keys after a patch of the status", m.keysIn(t, changed), "[theirs]")
 }
