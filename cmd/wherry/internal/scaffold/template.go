@@ -24,7 +24,7 @@ const (
 	externalTemplate = "external"
 
 	// templateRelease is the oldest Wherry on which the templates' code has been tested.
-	templateRelease = "0.23.0"
+	templateRelease = "0.24.0"
 )
 
 // TemplateNames returns the values of the --template flag.
