@@ -126,6 +126,7 @@ func resetEachStream(conn net.Conn, requests *atomic.Int32) {
 	defer func() { _ = conn.Close() }()
 
 	// After an error, the next read fails too.
+	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
 	in := bufio.NewReader(conn)
 	_, _ = in.Discard(len("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"))
 	_, _ = conn.Write([]byte{0, 0, 0, settingsFrame, 0, 0, 0, 0, 0})
