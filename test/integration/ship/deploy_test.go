@@ -43,6 +43,21 @@ func TestRestrictAndWiden(t *testing.T) {
 	f.wantBindings("after a deploy over a leftover", "*")
 }
 
+// An overlay may also move the restricted operator. Forgetting it must not add one for all namespaces.
+func TestForgottenOverlayDoesNotWiden(t *testing.T) {
+	f := newFixture(t)
+	f.mustMake("deploy CONFIG=config/team", forNamespaces("team", "default"))
+
+	_, err := f.make("deploy", forAllNamespaces("home"))
+	wantErrorWith(t, err, "operator in the namespace team", "CONFIG=config/default", "Nothing was changed")
+	f.wantBindings("after a deploy without CONFIG", "default")
+
+	// The binding of an operator that is gone is no obstacle.
+	f.kubectl("delete serviceaccount manager --namespace=team")
+	f.mustMake("deploy", forAllNamespaces("home"))
+	f.wantBindings("without that operator", "* default")
+}
+
 // Bindings of the same name stay if a person or another tool made them, or if others need them.
 func TestDeployKeepsOthersBindings(t *testing.T) {
 	f := newFixture(t)

@@ -113,3 +113,32 @@ func TestUndeployLeavesNoBinding(t *testing.T) {
 
 	f.wantBindings("after make undeploy", "")
 }
+
+// Two operators of one project share their CRDs, so neither may delete them while the other is there.
+func TestUndeployKeepsWhatAnotherOperatorShares(t *testing.T) {
+	f := newFixture(t)
+	f.send("create", namespace("a"), namespace("b"))
+	first, second := forNamespaces("first", "a"), forNamespaces("second", "b")
+	f.mustMake("deploy", first, backups)
+	f.mustMake("deploy", second, backups)
+	f.awaitCRDs()
+	leave := "delete rolebinding " + bindingName + " --namespace b"
+
+	_, err := f.make("undeploy", second, backups)
+	wantErrorWith(t, err, "operator in the namespace first", "kubectl "+leave, "Nothing was changed")
+
+	// The default CONFIG describes neither of them.
+	_, err = f.make("undeploy", forAllNamespaces("home"), backups)
+	wantErrorWith(t, err, "check CONFIG", "Nothing was changed")
+	expect.Equal(t, "CRDs after the refusals", len(strings.Fields(f.kubectl("get crd --output=name"))), 1)
+
+	// Manifests that share nothing can be deleted.
+	f.mustMake("undeploy", second)
+	f.wantBindings("after the undeploy without CRDs", "a")
+
+	// After the advice, the remaining operator is alone.
+	f.mustMake("deploy", second, backups)
+	f.kubectl(leave)
+	f.mustMake("undeploy", first, backups)
+	expect.Equal(t, "CRDs at the end", f.kubectl("get crd --output=name"), "")
+}
