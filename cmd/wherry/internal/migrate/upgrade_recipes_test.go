@@ -11,7 +11,7 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// A plain upgrade stops only if it would break the Makefile, and a merge could prevent that.
+// A plain upgrade stops if it would break the Makefile, however old the scaffold is.
 func TestOldRecipes(t *testing.T) {
 	const oldRecipe = "chart:\n\tgo run " + origin.Root + "/test/operatortest/chart\n"
 	withShip, withoutShip := t.TempDir(), t.TempDir()
@@ -19,10 +19,10 @@ func TestOldRecipes(t *testing.T) {
 
 	tests := map[string]struct {
 		makefile, release, target string
-		wantRefusal, wantReminder bool
+		wantRefusal               bool
 	}{
 		"mergeable scaffold":     {makefile: oldRecipe, release: "0.17.0", target: withShip, wantRefusal: true},
-		"too old for a merge":    {makefile: oldRecipe, release: "0.16.0", target: withShip, wantReminder: true},
+		"too old for a merge":    {makefile: oldRecipe, release: "0.16.0", target: withShip, wantRefusal: true},
 		"target has the command": {makefile: oldRecipe, release: "0.20.0", target: withoutShip},
 		"only in a comment":      {makefile: "# NAMESPACE_TOOL is gone.\n", release: "0.20.0", target: withShip},
 	}
@@ -38,9 +38,6 @@ func TestOldRecipes(t *testing.T) {
 
 			if refused := err != nil; refused != tc.wantRefusal {
 				t.Errorf("got the error %v, want a refusal: %t", err, tc.wantRefusal)
-			}
-			if reminded := len(u.todo) > 0; reminded != tc.wantReminder {
-				t.Errorf("got the reminders %q, want one: %t", u.todo, tc.wantReminder)
 			}
 		})
 	}

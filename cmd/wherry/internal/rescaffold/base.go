@@ -47,7 +47,7 @@ const viaOlderCommand = "first merge with Wherry 0.23.0: see docs/upgrading.md#f
 
 var errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control.\n" +
 	"If the project has never had that file, " + viaOlderCommand + ".\n" +
-	"Or run wherry upgrade, and copy what you want from the differences above. " +
+	"Or copy what you want from the differences above, and run wherry upgrade. " +
 	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
 	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
 
