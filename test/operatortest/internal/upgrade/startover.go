@@ -56,6 +56,9 @@ func (c *check) startOver(ctx context.Context) (isComplete bool, err error) {
 			return !slices.ContainsFunc(child.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return gone.Has(ref.UID) })
 		})
 	}
+	if children, err = c.withoutProtected(ctx, children); err != nil {
+		return false, err
+	}
 	if err := c.main.DeleteChildren(ctx, children); err != nil {
 		return false, err
 	}
@@ -73,6 +76,27 @@ func (c *check) startOver(ctx context.Context) (isComplete bool, err error) {
 		isComplete = isComplete && works
 	}
 	return isComplete, nil
+}
+
+// withoutProtected returns the children that may be deleted, and warns of the others. For example, a
+// webhook may protect the default settings that the operator creates at its start.
+func (c *check) withoutProtected(ctx context.Context, children []*unstructured.Unstructured) ([]*unstructured.Unstructured, error) {
+	dryRun := *c.main.Subject
+	dryRun.Client = client.NewDryRunClient(dryRun.Client)
+
+	var deletable []*unstructured.Unstructured
+	for _, child := range children {
+		switch err := dryRun.Delete(ctx, child); {
+		case errors.Is(err, subject.ErrRejected):
+			key := written.Key{GroupVersionKind: child.GroupVersionKind(), NamespacedName: client.ObjectKeyFromObject(child)}
+			c.report.Warnf("was not checked for whether %s is abandoned, because CheckUpgrade cannot delete it: %v", key, err)
+		case err != nil:
+			return nil, err
+		default:
+			deletable = append(deletable, child)
+		}
+	}
+	return deletable, nil
 }
 
 // findAllChildren returns what the operator has created since the given time, including retained
