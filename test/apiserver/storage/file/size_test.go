@@ -18,8 +18,8 @@ func podOfSize(size int) *example.Pod {
 	return &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: example.PodSpec{NodeName: strings.Repeat("x", size)}}
 }
 
-// A data directory may hold an object above the limit. It can be read, shrunk and deleted, but it
-// cannot grow.
+// A data directory may hold an object above the limit. It can be read, shrunk, and deleted even
+// if it has a finalizer. Once it fits, the limit applies to it.
 func TestStoredObjectAboveTheLimit(t *testing.T) {
 	const key, limit = "/pods/a/p", 1000
 	dir, ctx := t.TempDir(), t.Context()
@@ -28,14 +28,18 @@ func TestStoredObjectAboveTheLimit(t *testing.T) {
 	noError(t, unlimited.Close())
 
 	pods := podStorageFromRESTOptions(t, openTest(t, Options{Dir: dir, MaxObjectBytes: limit}))
-	resize := func(size int) error {
-		update := storage.SimpleUpdate(func(runtime.Object) (runtime.Object, error) { return podOfSize(size), nil })
+	replace := func(pod *example.Pod) error {
+		update := storage.SimpleUpdate(func(runtime.Object) (runtime.Object, error) { return pod, nil })
 		return pods.GuaranteedUpdate(ctx, key, &example.Pod{}, false, nil, update, nil)
 	}
+	terminating := podOfSize(3 * limit)
+	terminating.DeletionTimestamp = new(metav1.Now())
 
 	wantEqual(t, "stored size", len(listPodsUnder(t, pods, "/pods")[0].Spec.NodeName), 3*limit)
-	wantErrorIs(t, "growing", resize(4*limit), rpctypes.ErrRequestTooLarge)
+	wantErrorIs(t, "marking it as deleted", replace(terminating), nil)
 	wantErrorIs(t, "creating another", pods.Create(ctx, "/pods/b/p", podOfSize(2*limit), nil, 0), rpctypes.ErrRequestTooLarge)
-	noError(t, resize(2*limit))
+	noError(t, replace(podOfSize(2*limit)))
+	noError(t, replace(podOfSize(limit/2)))
+	wantErrorIs(t, "growing again", replace(podOfSize(2*limit)), rpctypes.ErrRequestTooLarge)
 	noError(t, pods.Delete(ctx, key, &example.Pod{}, nil, storage.ValidateAllObjectFunc, nil, storage.DeleteOptions{}))
 }
