@@ -20,6 +20,7 @@ import (
 	hosted "github.com/wherry-dev/wherry/examples/hosted/reconciler"
 )
 
+// +kubebuilder:rbac:groups="",resources=namespaces,resourceNames=kube-system,verbs=get
 // +kubebuilder:rbac:groups="",resources=secrets;persistentvolumeclaims;serviceaccounts,verbs=*
 // +kubebuilder:rbac:groups=apps;batch;autoscaling;events.k8s.io;rbac.authorization.k8s.io,resources=*,verbs=*
 // +kubebuilder:rbac:groups=data.example.com;hosted.example.com,resources=*,verbs=*
