@@ -6,6 +6,7 @@
 package hosted_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -92,6 +93,10 @@ type fixture struct {
 	credentials *corev1.Secret
 	page        *debugpage.Page
 
+	url          string // the address of the provider
+	createWait   time.Duration
+	stopOperator func()
+
 	mu           sync.Mutex
 	requestTimes []time.Time // when the provider got each request
 	intercept    func(http.ResponseWriter, *http.Request) (answered bool)
@@ -106,31 +111,44 @@ func newFixtureWithCreateWait(t *testing.T, createWait time.Duration) *fixture {
 	t.Parallel()
 	namespace := &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{GenerateName: "hosted-"}}
 	harness.Must(t, live.Create(t.Context(), namespace))
-	f := &fixture{T: t}
+	f := &fixture{T: t, createWait: createWait}
 	f.credentials, f.db = newCredentialsAndDatabase(namespace.Name)
 	harness.Must(t, live.Create(t.Context(), f.credentials))
 	server := httptest.NewServer(f)
 	t.Cleanup(server.Close)
 
+	f.url = server.URL
+	f.startOperator(f.url)
+	return f
+}
+
+// startOperator starts an operator that calls the provider at url. It runs until the test ends or
+// calls f.stopOperator.
+func (f *fixture) startOperator(url string) {
+	f.Helper()
 	f.page = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
 	options := managerOptions()
 	options.Controller.DebugPage = f.page
-	options.Cache.DefaultNamespaces = map[string]cache.Config{namespace.Name: {}}
+	options.Cache.DefaultNamespaces = map[string]cache.Config{f.db.Namespace: {}}
 	mgr, err := ctrl.NewManager(config, options)
-	harness.Must(t, err)
+	harness.Must(f, err)
 	r := &reconciler.Reconciler{
 		Client:     mgr.GetClient(),
-		Provider:   &provider.Client{URL: server.URL, HTTP: &http.Client{Timeout: harness.Timeout}},
+		Provider:   &provider.Client{URL: url, HTTP: &http.Client{Timeout: harness.Timeout}},
 		Cluster:    "test",
 		Poll:       pollInterval,
-		CreateWait: createWait,
+		CreateWait: f.createWait,
 	}
-	harness.Must(t, r.SetupWithManager(mgr))
+	harness.Must(f, r.SetupWithManager(mgr))
 
+	ctx, cancel := context.WithCancel(f.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- mgr.Start(t.Context()) }()
-	t.Cleanup(func() { harness.Must(t, <-ended) })
-	return f
+	go func() { ended <- mgr.Start(ctx) }()
+	f.stopOperator = sync.OnceFunc(func() {
+		cancel()
+		harness.Must(f, <-ended)
+	})
+	f.Cleanup(f.stopOperator)
 }
 
 // ServeHTTP records a request, and passes it to the fake provider unless the test intercepts it.

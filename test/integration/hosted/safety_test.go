@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -68,6 +70,28 @@ func TestDeletionWaitsForForcedOutCredentials(t *testing.T) {
 			f.expectAtProvider(databases{created: 1, remaining: 1})
 		})
 	}
+}
+
+// An empty lookup at another URL neither creates a second database there, nor ends the deletion.
+func TestDeletionWaitsAtAnotherURL(t *testing.T) {
+	f := newFixtureWithCreateWait(t, time.Second)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	var other provider.Fake
+	server := httptest.NewServer(&other)
+	t.Cleanup(server.Close)
+
+	f.stopOperator()
+	f.startOperator(server.URL)
+	f.awaitReadyReason("Lost")
+	harness.Must(t, live.Delete(t.Context(), f.db))
+	f.awaitReadyReason("Lost")
+
+	f.stopOperator()
+	f.startOperator(f.url)
+	f.awaitGone(f.db)
+	f.expectAtProvider(databases{created: 1, remaining: 0})
+	expect.Equal(t, "creations at the other URL", other.Created(), 0)
 }
 
 func TestDatabaseOfAnotherCluster(t *testing.T) {
