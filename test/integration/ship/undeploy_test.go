@@ -103,15 +103,36 @@ func TestUndeployKeepsWhatItCannotList(t *testing.T) {
 	expect.Equal(t, "CRDs", len(strings.Fields(f.kubectl("get crd --output=name"))), 2)
 }
 
-// With the default CONFIG, make undeploy also removes the bindings of a restricted installation.
-// Otherwise, they would serve the next account of that name.
+// The default CONFIG lacks the Roles of a restricted installation, so it must not half remove one.
+func TestUndeployAsksForTheDeployedConfig(t *testing.T) {
+	f := newFixture(t)
+	restricted := forNamespaces("home", "default")
+	f.mustMake("deploy CONFIG=config/namespaces", restricted)
+	leave := "delete rolebinding " + bindingName + " --namespace default"
+
+	_, err := f.make("undeploy", forAllNamespaces("home"))
+
+	wantErrorWith(t, err, "installed only for default,", "CONFIG=config/namespaces", "kubectl "+leave, "Nothing was changed")
+	f.wantBindings("after the refusal", "default")
+
+	f.mustMake("undeploy CONFIG=config/namespaces", restricted)
+	expect.Equal(t, "Roles", f.kubectl("get roles --namespace=default --output=name"), "")
+
+	// A binding that a person has made is no sign of another CONFIG.
+	f.send("create", binding("default", "home"))
+	f.mustMake("undeploy", forAllNamespaces("home"))
+}
+
+// make undeploy also removes the binding of a namespace that has left the list since the last deploy.
+// Otherwise, it would serve the next account of that name.
 func TestUndeployLeavesNoBinding(t *testing.T) {
 	f := newFixture(t)
-	f.mustMake("deploy", forNamespaces("home", "default"))
+	f.mustMake("deploy", forNamespaces("home", "default", "home"))
 
-	f.mustMake("undeploy", forAllNamespaces("home"))
+	out := f.mustMake("undeploy", forNamespaces("home", "home"))
 
 	f.wantBindings("after make undeploy", "")
+	expect.Contains(t, "output", out, "its Role in the namespace default may remain")
 }
 
 // Two operators of one project share their CRDs, so neither may delete them while the other is there.
