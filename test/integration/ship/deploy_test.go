@@ -174,6 +174,21 @@ func TestRejectedObjectChangesNothing(t *testing.T) {
 	}
 }
 
+// The advice for missing namespaces is to create them, and nothing else.
+func TestAdviceForMissingNamespaces(t *testing.T) {
+	f := newFixture(t)
+	manifests := forNamespaces("home", "a", "b", "default")
+
+	_, err := f.make("deploy CONFIG=config/namespaces", manifests)
+
+	wantErrorWith(t, err, ":\n  kubectl create namespace a\n  kubectl create namespace b\nNothing was changed")
+	wantMention(t, fmt.Sprint(err), "storedVersions", false)
+
+	f.kubectl("create namespace a")
+	f.kubectl("create namespace b")
+	f.mustMake("deploy CONFIG=config/namespaces", manifests)
+}
+
 // A binding cannot get another role, which the dry run must notice even if that role is new.
 func TestRenamedRoleChangesNothing(t *testing.T) {
 	f := newFixture(t)
