@@ -99,6 +99,35 @@ func TestCopiedAnnotationTakesNoStrangersData(t *testing.T) {
 	expect.Equal(t, "labels of the PVC", len(pvc.Labels), 0)
 }
 
+// Whoever may edit the owner can write its annotations, and often those of a child too.
+func TestHandWrittenRecordTakesNoStrangersData(t *testing.T) {
+	for name, passesItOn := range map[string]bool{"on the owner": false, "passed on to the PVC": true} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.must(dataSet.Apply(t.Context(), liveClient, f.site, f.database("1")...))
+			written := map[string]string{dataAnnotation: f.site.Annotations[dataAnnotation]}
+
+			// Only the text remains, as if a person had worked it out for the owner's UID.
+			f.lose(f.password("login"), f.volume("data"))
+			f.replaceSite()
+			theirs, pvc := f.password("login"), f.volume("data")
+			f.create(theirs)
+			if passesItOn {
+				pvc.Annotations = written
+				f.must(dataSet.Apply(t.Context(), liveClient, f.site, retained(pvc)))
+			} else {
+				f.patch(f.site, fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}}}`, dataAnnotation, written[dataAnnotation]))
+				f.create(pvc)
+			}
+
+			err := dataSet.Apply(t.Context(), liveClient, f.site, f.database("1")...)
+
+			f.wantStalled(err, "NameTaken", "label it wherry.dev/owner=")
+			f.wantUnchanged(theirs)
+		})
+	}
+}
+
 // The advice for a copy of another owner's PVC must work, and must not cause a new password.
 func TestPVCOfAnotherOwnerNeedsItsLabelAndItsPassword(t *testing.T) {
 	f := newFixture(t)

@@ -177,9 +177,13 @@ func TestRecordWorksWithoutStatus(t *testing.T) {
 	f.lose(f.password("login"), f.volume("data"))
 
 	f.wantLost(apply(), "/data is missing")
-
-	f.create(f.password("login"))
 	f.giveUp(apply())
+	f.must(apply())
+
+	// The surviving PVC vouches for the password, which therefore needs no labels.
+	f.lose(f.password("login"))
+	f.wantLost(apply(), "/login is missing")
+	f.create(f.password("login"))
 	f.must(apply())
 }
 
@@ -229,10 +233,12 @@ func (f *fixture) deleteSite() (cleanUp func(children ...client.Object) error) {
 	f.delete(f.site)
 	return func(children ...client.Object) error {
 		f.reload(f.site)
-		_, err := keep.Finalizer(f.Context(), liveClient, f.site, childrenFinalizer, func() error {
-			return dataSet.Apply(f.Context(), liveClient, f.site, children...)
+		return f.runStatus(func(ctx context.Context, site *Site) error {
+			_, err := keep.Finalizer(ctx, liveClient, site, childrenFinalizer, func() error {
+				return dataSet.Apply(ctx, liveClient, site, children...)
+			})
+			return err
 		})
-		return err
 	}
 }
 

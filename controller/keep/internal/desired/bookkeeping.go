@@ -21,8 +21,15 @@ func isBookkeeping(name string) bool {
 // labelFields are the well-known maps that hold labels or select by them.
 var labelFields = []string{"labels", "matchLabels", "nodeSelector", "selector"}
 
-// dropBookkeeping removes the copies of the bookkeeping from content, if the owner has any.
+// dropBookkeeping removes the copies of the bookkeeping from content, if the owner has any. It
+// always removes a mark, which counts as proof and so must not come from the owner's spec.
 func dropBookkeeping(content jsontree.Object, ownersAnnotations map[string]string) {
+	annotations, _ := jsontree.At(content, "metadata", "annotations").(jsontree.Object)
+	if _, hasMark := annotations[record.Annotation]; hasMark {
+		dropAnnotations(content)
+		return
+	}
+
 	for name := range ownersAnnotations {
 		if isBookkeeping(name) {
 			dropAnnotations(content)

@@ -31,8 +31,8 @@ type entry struct {
 	// instance tells one object with the child's name from the next, and thus one loss from the next.
 	instance string
 
-	// proven is true if this very owner has held the child or seen it missing. An entry that came
-	// with a copied annotation is not proven, because the object with that name may be a stranger's.
+	// proven is true if this very owner has held the child or seen it missing. An entry from the
+	// owner's annotation is not proven, because the object with that name may be a stranger's.
 	proven bool
 }
 

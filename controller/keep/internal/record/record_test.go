@@ -62,7 +62,7 @@ func TestRecordOfOneVolumeForEachRunIsCapped(t *testing.T) {
 	}
 
 	expect.Equal(t, "entries", countEntries(text), maxOmitted+1)
-	expect.Equal(t, "an earlier run is new", holding(text, 198, 199).Changed(), false)
+	expect.Equal(t, "an earlier run is new", holding(text, 198, 199).hasGrown, false)
 }
 
 func TestDamagedRecordIsIgnored(t *testing.T) {
