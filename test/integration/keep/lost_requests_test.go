@@ -137,6 +137,21 @@ func TestRecordPreservesTheStatusInMemory(t *testing.T) {
 	expect.Equal(t, "address", f.site.Status.Address, "here")
 }
 
+// A parent takes an object with conditions for ready unless one of them says otherwise.
+func TestRecordIsNeverTheOnlyCondition(t *testing.T) {
+	f := newFixture(t)
+
+	err := f.runStatus(func(ctx context.Context, site *Site) error {
+		outdated := site.DeepCopy()
+		f.must(dataSet.Apply(ctx, liveClient, site, f.database("1")...))
+		return liveClient.Update(ctx, outdated)
+	})
+
+	expect.Equal(t, "a conflict", apierrors.IsConflict(err), true)
+	expect.Equal(t, "HasData", f.hasDataCondition(), true)
+	f.wantState(keep.Ready(f.site), "Reconciling/ChildNotReady")
+}
+
 // A program may read its owner only once.
 func TestStaleOwnerIsRecordedAndStaysStale(t *testing.T) {
 	f := newFixture(t)
