@@ -152,6 +152,27 @@ func TestRecordIsNeverTheOnlyCondition(t *testing.T) {
 	f.wantState(keep.Ready(f.site), "Reconciling/ChildNotReady")
 }
 
+// A policy can quote the stored password, which differs from the one that the program has generated.
+func TestRefusedMarkLogsNoPassword(t *testing.T) {
+	f := newFixture(t)
+	stored := f.password("login")
+	f.must(f.reconcileData(retained(stored, keep.Recreate)))
+	password := string(stored.Data["password"])
+	c := f.clientWithHook(func(verb string, obj client.Object) error {
+		if secret, isSecret := obj.(*corev1.Secret); isSecret && verb == "patch" && secret.UID != "" {
+			denial := fmt.Errorf("the policy denied request: %s is too weak", password)
+			return apierrors.NewForbidden(corev1.Resource("secrets"), "login", denial)
+		}
+		return nil
+	})
+	ctx, readLog := recordLog(t)
+
+	f.must(dataSet.Apply(ctx, c, f.site, retained(f.password("login"))))
+
+	expect.Contains(t, "log", readLog(), "is too weak")
+	expect.Equal(t, "the password is in the log", strings.Contains(readLog(), password), false)
+}
+
 // A program may read its owner only once.
 func TestStaleOwnerIsRecordedAndStaysStale(t *testing.T) {
 	f := newFixture(t)
