@@ -16,6 +16,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -171,6 +172,21 @@ func TestRefusedMarkLogsNoPassword(t *testing.T) {
 
 	expect.Contains(t, "log", readLog(), "is too weak")
 	expect.Equal(t, "the password is in the log", strings.Contains(readLog(), password), false)
+}
+
+// With UnsafeDisableDeepCopy, the owner shares its maps with the cache.
+func TestRecordModifiesNoMapOfTheOwner(t *testing.T) {
+	f := newFixture(t)
+	cached := &unstructured.Unstructured{}
+	cached.SetGroupVersionKind(siteGroupVersion.WithKind("Site"))
+	f.must(liveClient.Get(t.Context(), client.ObjectKeyFromObject(f.site), cached))
+	want, owner := cached.DeepCopy(), &unstructured.Unstructured{Object: cached.Object}
+
+	f.must(dataSet.Apply(t.Context(), liveClient, owner, f.database("1")...))
+
+	expect.Equal(t, "the cached owner", cached, want)
+	f.must(liveClient.Update(t.Context(), owner))
+	expect.Equal(t, "the owner is annotated", owner.GetAnnotations()[dataAnnotation] != "", true)
 }
 
 // A program may read its owner only once.
