@@ -93,6 +93,18 @@ func TestWikiBackups(t *testing.T) {
 		operator.WaitUntilGone(s.T, s.obj)
 	})
 
+	// This Wiki gets a password, but never a volume.
+	run("refused-pvc", func(s *wikiScenario) {
+		quota := &corev1.ResourceQuota{ObjectMeta: s.named("quota")}
+		s.patch(quota, `{"spec":{"hard":{"persistentvolumeclaims":"1"}}}`)
+		s.eventually("a full quota", func() bool { return s.exists(quota) && !quota.Status.Used.Name("persistentvolumeclaims", "").IsZero() })
+		s.obj = &v1alpha1.Wiki{ObjectMeta: s.named("second"), Spec: s.obj.Spec}
+		must(s.T, operator.Create(s.Context(), s.obj))
+		s.waitForMessage("exceeded quota")
+
+		s.remove(s.obj)
+	})
+
 	run("namespace", func(s *wikiScenario) {
 		must(s.T, operator.Delete(s.Context(), &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{Name: s.namespace}}))
 		operator.WaitUntilGone(s.T, s.obj)

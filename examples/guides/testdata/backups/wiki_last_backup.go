@@ -63,6 +63,12 @@ func (r *WikiReconciler) backUp(ctx context.Context, obj *v1alpha1.Wiki) error {
 
 	// If anything is missing, leave the running pod alone: it may have the only copy.
 	if _, _, err := r.applyData(ctx, obj); err != nil {
+		// Apply never tries to create a lost PVC, so a refused one has never had data.
+		pvc := wikiPVC(obj)
+		isRefused := apierrors.IsForbidden(err) || apierrors.IsInvalid(err)
+		if isRefused && apierrors.IsNotFound(r.live.Get(ctx, client.ObjectKeyFromObject(pvc), pvc)) {
+			return nil
+		}
 		return err
 	}
 
