@@ -6,7 +6,12 @@ package keep_test
 import (
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // The rest of the record's tests need a server, and are in test/integration/keep.
@@ -23,4 +28,20 @@ func TestRequestsForTheRecord(t *testing.T) {
 		must(t, call())
 		return call
 	})
+}
+
+// By default, the fake client gives its objects no UIDs.
+func TestRecordWithAPlainFakeClient(t *testing.T) {
+	site := siteNamed("blog")
+	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(site).Build()
+	set := keep.Children{FieldOwner: "site", Kinds: []client.ObjectList{&corev1.PersistentVolumeClaimList{}}}
+	apply := func() error { return set.Apply(t.Context(), c, site, retained(newPVC("default", "data", "1Gi"))) }
+	must(t, apply())
+	must(t, apply())
+	must(t, c.Update(t.Context(), site))
+
+	must(t, c.Delete(t.Context(), newPVC("default", "data", "1Gi")))
+
+	_, reason, _ := keep.StateOf(apply())
+	expect.Equal(t, "reason", reason, "DataMissing")
 }
