@@ -38,7 +38,9 @@ func TestLostDataStallsUntilItIsGivenUp(t *testing.T) {
 
 			f.giveUp(err)
 			if name == "terminating" {
-				f.wantState(f.reconcileData(f.database("2")...), "Reconciling/ChildDeleting")
+				err := f.reconcileData(f.database("2")...)
+				f.wantState(err, "Reconciling/ChildDeleting")
+				f.wantError(err, "stop or delete such pods")
 				f.removeFinalizers(f.volume("data"))
 			}
 			f.must(f.reconcileData(f.database("2")...))
