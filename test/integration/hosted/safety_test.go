@@ -72,6 +72,33 @@ func TestDeletionWaitsForForcedOutCredentials(t *testing.T) {
 	}
 }
 
+// A corrected token wakes a blocked deletion, whose next retry is an hour away.
+func TestNewTokenWakesADeletion(t *testing.T) {
+	f := newFixture(t)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	f.interceptRequests(func(res http.ResponseWriter, req *http.Request) bool {
+		if req.Header.Get("Authorization") != "Bearer blocked" {
+			return false
+		}
+		res.Header().Set("Retry-After", "3600")
+		res.WriteHeader(http.StatusTooManyRequests)
+		return true
+	})
+	f.mergePatch(f.credentials, `{"stringData":{"token":"blocked"}}`)
+	f.awaitReadyReason("Retrying")
+
+	// A new operator has tracked no read from before the deletion.
+	f.stopOperator()
+	harness.Must(t, live.Delete(t.Context(), f.db))
+	f.startOperator(f.url)
+	f.awaitReadyReason("Retrying")
+
+	f.mergePatch(f.credentials, `{"stringData":{"token":"`+provider.FakeToken+`"}}`)
+	f.awaitGone(f.db)
+	f.expectAtProvider(databases{created: 1, remaining: 0})
+}
+
 // An empty lookup at another URL neither creates a second database there, nor ends the deletion.
 func TestDeletionWaitsAtAnotherURL(t *testing.T) {
 	f := newFixtureWithCreateWait(t, time.Second)
