@@ -35,7 +35,8 @@ func TestPruningNeedsNoEventThatMayNotCome(t *testing.T) {
 		"Owns":     {func(b *builder.Builder) { b.Owns(&corev1.Secret{}) }, touch},
 		"a filter": {func(b *builder.Builder) { b.WithTrackedEventFilter(&corev1.Secret{}, noEvents) }, touch},
 		"a cleanup": {func(*builder.Builder) {}, func(f *fixture) {
-			f.addFinalizer(f.site, "example.com/hold") // keeps the garbage collector out of it
+			// The second finalizer keeps the garbage collector out of it.
+			f.patch(f.site, `{"metadata":{"finalizers":["`+childrenFinalizer+`","example.com/hold"]}}`)
 			f.delete(f.site)
 		}},
 	} {
