@@ -92,10 +92,10 @@ type ListOption = client.ListOption
 // ListOptions are the options of List.
 type ListOptions = client.ListOptions
 
-// MatchingFields selects objects whose fields have these values and replaces earlier field selectors.
+// MatchingFields selects objects whose fields have these values and replaces earlier field selectors, except in DeleteAllOf.
 type MatchingFields = client.MatchingFields
 
-// MatchingFieldsSelector selects by a field selector and replaces earlier field selectors.
+// MatchingFieldsSelector selects by a field selector and replaces earlier field selectors, except in DeleteAllOf.
 type MatchingFieldsSelector = client.MatchingFieldsSelector
 
 // MatchingLabels selects objects that have all these labels with these values.
