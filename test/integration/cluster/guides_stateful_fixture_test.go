@@ -4,7 +4,6 @@
 package cluster_test
 
 import (
-	"fmt"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -52,23 +51,6 @@ func (f statefulFixture) deleteSiteWith(policy metav1.DeletionPropagation) {
 	harness.Must(f, f.live.Delete(f.Context(), f.site, client.PropagationPolicy(policy)))
 }
 
-// suspend pauses the operator, and stops the pods by hand, as a restore requires.
-func (f statefulFixture) suspend() {
-	f.Helper()
-	f.changeSpec(`{"suspend":true}`)
-	f.awaitCondition("Reconciling", "Suspended")
-	f.mergePatch(f.server(), `{"spec":{"replicas":0}}`)
-}
-
-// remove deletes objects, and waits until they are gone.
-func (f statefulFixture) remove(objects ...client.Object) {
-	f.Helper()
-	for _, obj := range objects {
-		harness.Must(f, f.live.Delete(f.Context(), obj, client.PropagationPolicy(metav1.DeletePropagationBackground)))
-		f.awaitGone(obj)
-	}
-}
-
 // finishJob lets a Job succeed, and waits until its status says so.
 func (f statefulFixture) finishJob(job *batchv1.Job) {
 	f.Helper()
@@ -88,11 +70,6 @@ func (f statefulFixture) nightlyJob(pvcName string) *batchv1.Job {
 	harness.Must(f, ctrl.SetControllerReference(f.site, job, f.live.Scheme()))
 	create(f.T, job)
 	return job
-}
-
-func (f statefulFixture) simulate(pod *corev1.Pod, behaviour string) {
-	f.Helper()
-	f.mergePatch(pod, fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}}}`, simulate, behaviour))
 }
 
 func (f statefulFixture) servedImage() string {
@@ -131,10 +108,6 @@ func (f statefulFixture) password() *corev1.Secret {
 
 func (f statefulFixture) server() *appsv1.Deployment {
 	return &appsv1.Deployment{ObjectMeta: f.objectMeta("blog")}
-}
-
-func (f statefulFixture) backup() *batchv1.Job {
-	return &batchv1.Job{ObjectMeta: f.objectMeta("blog-backup")}
 }
 
 func volumesOf(pvcName string) []corev1.Volume {
