@@ -43,6 +43,26 @@ func TestRestrictAndWiden(t *testing.T) {
 	f.wantBindings("after a deploy over a leftover", "*")
 }
 
+// A restriction also takes away the right to edit webhook configurations, which has its own binding.
+func TestRestrictionRevokesTheCABinding(t *testing.T) {
+	const name = "team-backup-webhook-ca-editor-role"
+	caBinding := strings.Replace(binding("", "home"), bindingName, name, 1)
+	restricted := forNamespaces("home", "default")
+	f := newFixture(t)
+	exists := func() bool { return f.kubectl("get clusterrolebinding --ignore-not-found "+name) != "" }
+	f.mustMake("deploy", forAllNamespaces("home"), caBinding)
+
+	f.mustMake("deploy CONFIG=config/namespaces", restricted, caBinding)
+	expect.Equal(t, "the binding exists while the manifests have it", exists(), true)
+
+	f.mustMake("deploy CONFIG=config/namespaces", restricted)
+	expect.Equal(t, "the binding exists once the manifests lack it", exists(), false)
+
+	f.send("create", caBinding)
+	f.mustMake("deploy CONFIG=config/namespaces", restricted)
+	expect.Equal(t, "the binding exists if a person has made it", exists(), true)
+}
+
 // An overlay may also move the restricted operator. Forgetting it must not add one for all namespaces.
 func TestForgottenOverlayDoesNotWiden(t *testing.T) {
 	f := newFixture(t)

@@ -11,6 +11,9 @@
 // the same subjects and the field manager kubectl has applied it. Those of people, Helm and GitOps
 // tools stay. A deployer who may not list bindings gets a note instead of these checks.
 //
+// If the manifests restrict the operator to RoleBindings, the same rule applies to the
+// ClusterRoleBinding webhook-ca-editor-role, which lets it edit webhook configurations.
+//
 // # Namespaces
 //
 // Deploy creates each missing namespace with the annotation wherry.dev/created-by=PROJECT. In an
