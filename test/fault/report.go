@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/test/internal/failure"
+	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 // report is the result of an exploration.
@@ -97,7 +98,7 @@ func (f *finding) describe(test string) string {
 	}
 	fmt.Fprintf(&b, "What the controllers wrote:\n%s", f.trace)
 	fmt.Fprintf(&b, "Run only this:\n    %s=%s go test -count=1 -run %s .\n",
-		planVariable, failure.Quote(f.plan.String()), failure.Quote(failure.Pattern(test)))
+		planVariable, shellword.Quote(f.plan.String()), shellword.Quote(failure.Pattern(test)))
 	b.WriteString("If this is not a bug, add to the Scenario:\n")
 	if line := ignoreLine(f.problem.changes); line != "" {
 		fmt.Fprintf(&b, "%s // or\n", line)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/internal/compiler"
 	"github.com/wherry-dev/wherry/test/internal/failure"
+	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 const (
@@ -124,7 +125,7 @@ func (r result) failures(ctx context.Context) []failure.Failure {
 	transcript := failure.Transcript{
 		Root:    root,
 		Package: "./" + r.name(),
-		Command: "make test-stock " + envFolders + "=" + failure.Quote(r.folder),
+		Command: "make test-stock " + envFolders + "=" + shellword.Quote(r.folder),
 	}
 
 	convert := exec.CommandContext(ctx, "go", "tool", "test2json")

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wherry-dev/wherry/test/internal/failure"
+	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 // A mode defines which groups of packages a make target tests, and with which flags. The comments
@@ -115,5 +115,5 @@ func (m mode) command(testFlags string) string {
 	if testFlags == "" {
 		return "make " + m.target
 	}
-	return "make " + m.target + " TEST_FLAGS=" + failure.Quote(testFlags)
+	return "make " + m.target + " TEST_FLAGS=" + shellword.Quote(testFlags)
 }

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 // Failure describes a failed test, or a package that failed outside its tests.
@@ -72,12 +74,7 @@ func (f Failure) repetition() string {
 	if f.Test == "" {
 		return command
 	}
-	return command + " RUN=" + Quote(Pattern(f.Test))
-}
-
-// Quote quotes text as a single shell word.
-func Quote(text string) string {
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return command + " RUN=" + shellword.Quote(Pattern(f.Test))
 }
 
 // topLevel returns the name of the top-level test function for a test or subtest.

@@ -38,7 +38,7 @@ func TestOutput(t *testing.T) {
 		expectMatch(t, text, jsonLine, false)
 		expectMatch(t, text, "failed", false)
 		expectMatch(t, text, `\nThe operator is ready.*\n.*debug page.*\n.*\nTry in another terminal: `, true)
-		expectMatch(t, text, `\nTry in another terminal: export KUBECONFIG=".*"\n.*`+applySample, true)
+		expectMatch(t, text, `\nTry in another terminal: export KUBECONFIG='.*'\n.*`+applySample, true)
 		expectDebugPage(t, text)
 	})
 
@@ -48,7 +48,7 @@ func TestOutput(t *testing.T) {
 		expectMatch(t, text, jsonLine, true)
 		expectMatch(t, text, "\x1b", false)
 		expectMatch(t, text, "failed", false)
-		expectMatch(t, text, `\nTry in another terminal: export KUBECONFIG=".*"; `+applySample, true)
+		expectMatch(t, text, `\nTry in another terminal: export KUBECONFIG='.*'; `+applySample, true)
 	})
 
 	t.Run("a flag in the manifests wins", func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/shell"
+	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 // A readyMessage holds the lines that end a successful start.
@@ -28,7 +28,7 @@ func (m readyMessage) String() string {
 	}
 
 	// Scripts wait for this line and take the commands from it, so only a terminal gets two lines.
-	text += "Try in another terminal: export KUBECONFIG=" + shell.Quote(m.kubeconfig)
+	text += "Try in another terminal: export KUBECONFIG=" + shellword.Quote(m.kubeconfig)
 	switch {
 	case m.applySamples == "":
 		return text + "\n"

@@ -30,6 +30,6 @@ func TestReadyMessageOmitsWhatTheProjectLacks(t *testing.T) {
 
 	expect.Equal(t, "message", got, `
 The operator is ready, and runs until you press Ctrl-C.
-Try in another terminal: export KUBECONFIG="/my data/kubeconfig"
+Try in another terminal: export KUBECONFIG='/my data/kubeconfig'
 `)
 }

@@ -160,7 +160,7 @@ func TestChangedCRDOnTheSameData(t *testing.T) {
 		rehearsal.project = example.manifestsWith(t)
 		harness.Must(t, rehearsal.install(t.Context()))
 		kubeconfig := filepath.Join(example.dataDir, "kubeconfig")
-		want := `kubectl delete crd notes.example.com --kubeconfig="` + kubeconfig + "\"\n"
+		want := `kubectl delete crd notes.example.com --kubeconfig='` + kubeconfig + "'\n"
 		if !strings.HasSuffix(log.String(), want) {
 			t.Errorf("the log is %q, want it to end with %q", &log, want)
 		}

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/shell"
+	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 // The modes of entries in a git tree, apart from that of an ordinary file.
@@ -86,7 +86,7 @@ func writeBatch(ctx context.Context, root *os.Root, dir string, files []file) er
 	}
 	output, err := git(ctx, dir, objects.String(), "cat-file", "--batch")
 	if err != nil {
-		return fmt.Errorf("%w\n"+advice, err, shell.Quote(dir))
+		return fmt.Errorf("%w\n"+advice, err, shellword.Quote(dir))
 	}
 
 	for _, f := range files {
@@ -94,7 +94,7 @@ func writeBatch(ctx context.Context, root *os.Root, dir string, files []file) er
 		header, rest, _ := strings.Cut(output, "\n")
 		var size int
 		if _, err := fmt.Sscanf(header, f.object+" blob %d", &size); err != nil || size >= len(rest) {
-			return fmt.Errorf("git cannot read %s: %s\n"+advice, f.path, header, shell.Quote(dir))
+			return fmt.Errorf("git cannot read %s: %s\n"+advice, f.path, header, shellword.Quote(dir))
 		}
 		if err := f.write(root, rest[:size]); err != nil {
 			return err

@@ -1,6 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// Package shell parses the commands in a make recipe.
 package shell
 
 import (
