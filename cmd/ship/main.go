@@ -23,8 +23,8 @@
 // chart is kept. Without helm in PATH, the go command compiles it, which takes minutes once.
 //
 // check-installer warns about objects in dist/install.yaml that are too large for a client-side
-// kubectl apply, and about webhooks whose CA will not be injected because an overlay sets
-// namePrefix or nameSuffix.
+// kubectl apply. It fails if the webhooks would get no CA because an overlay sets namePrefix or
+// nameSuffix.
 //
 // check-dockerfile fails if the Dockerfile has edits that the image of make image would lack.
 package main

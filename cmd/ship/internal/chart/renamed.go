@@ -22,23 +22,23 @@ const (
 // renameAdvice deliberately does not suggest writing an overlay's names into cmd/main.go, because
 // that would break config/default, which make test and make run use.
 const renameAdvice = "  Remove namePrefix and nameSuffix from the overlay. If you need other names, set them in config/default,\n" +
-	"  and write them into cmd/main.go and config/cert-manager too. See docs/platforms.md#kustomize-overlays in Wherry.\n"
+	"  and write them into cmd/main.go and config/cert-manager too. See docs/platforms.md#kustomize-overlays in Wherry."
 
-// renameWarning returns a warning if namePrefix or nameSuffix has renamed an object that the
-// webhooks need for their CA, and "" otherwise. dir is the project's directory.
+// checkWebhookNames fails if namePrefix or nameSuffix has renamed an object that the webhooks need
+// for their CA. dir is the project's directory.
 //
 // kustomize updates the references that it knows about, but not the operator's code or annotations.
 // The mistake is easy to miss, because the operator still becomes ready and only webhook calls
 // fail.
-func (in *installer) renameWarning(dir string) string {
+func (in *installer) checkWebhookNames(dir string) error {
 	problem := in.renamedCertificate()
 	if problem == "" && in.makesOwnCertificate() {
 		problem = in.renamedService(serviceInSource(dir))
 	}
 	if problem == "" {
-		return ""
+		return nil
 	}
-	return "warning: the webhooks will get no CA, so calls to them will fail.\n  " + problem + "\n" + renameAdvice
+	return fmt.Errorf("the webhooks would get no CA, so calls to them would fail.\n  %s\n%s", problem, renameAdvice)
 }
 
 // renamedService describes the problem if the Service that the webhooks call has been renamed from

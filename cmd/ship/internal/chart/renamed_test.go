@@ -51,8 +51,8 @@ kind: Service
 metadata: {name: operator-webhook-service-extra, namespace: operator-system}`
 
 // An overlay that renames objects leaves the webhooks without a CA, so building the installer
-// warns. No overlay whose webhooks work causes the warning.
-func TestRenameWarning(t *testing.T) {
+// fails, and with it make deploy and make chart. No overlay whose webhooks work causes that.
+func TestRenamedWebhooksAreRefused(t *testing.T) {
 	t.Parallel()
 	const inCode = ", but the operator's code has operator-webhook-service."
 
@@ -60,7 +60,7 @@ func TestRenameWarning(t *testing.T) {
 		name     string
 		overlay  string // a kustomization in config/overlay
 		mainEdit edit   // a change to cmd/main.go
-		want     string // a part of the warning, or empty for no warning
+		want     string // a part of the error, or empty for none
 	}{
 		{
 			name:    "prefix",
@@ -110,14 +110,18 @@ func TestRenameWarning(t *testing.T) {
 			project := buildExampleInstaller(t, test.overlay, test.mainEdit)
 
 			var output strings.Builder
-			must(t, CheckInstaller(&output, project))
+			err := CheckInstaller(&output, project)
 
 			if test.want == "" {
+				must(t, err)
 				expect.Equal(t, "output", output.String(), "")
 				return
 			}
-			expect.Contains(t, "cause in the warning", output.String(), test.want)
-			expect.Contains(t, "remedy in the warning", output.String(), "Remove namePrefix and nameSuffix from the overlay")
+			if err == nil {
+				t.Fatalf("got no error and the output %q, want an error with %q", output.String(), test.want)
+			}
+			expect.Contains(t, "cause in the error", err.Error(), test.want)
+			expect.Contains(t, "remedy in the error", err.Error(), "Remove namePrefix and nameSuffix from the overlay")
 		})
 	}
 }

@@ -20,7 +20,7 @@ const shrinkCRDsAdvice = "To make the CRDs smaller, omit their field description
 	"in the Makefile, change crd:generateEmbeddedObjectMeta=true to crd:generateEmbeddedObjectMeta=true,maxDescLen=0."
 
 // CheckInstaller reads dist/install.yaml of the project in dir, and writes a warning to out for
-// each object that is too large for a client-side kubectl apply. It also warns if an overlay has
+// each object that is too large for a client-side kubectl apply. It fails if an overlay has
 // renamed an object on which the webhooks' CA injection depends.
 func CheckInstaller(out io.Writer, dir string) error {
 	objects, err := readObjects(dir)
@@ -29,7 +29,7 @@ func CheckInstaller(out io.Writer, dir string) error {
 	}
 
 	in := &installer{objects: objects}
-	if _, err := io.WriteString(out, in.renameWarning(dir)); err != nil {
+	if err := in.checkWebhookNames(dir); err != nil {
 		return err
 	}
 
