@@ -67,8 +67,9 @@ func addFromTemplate(p *project.Project, v project.Values, template string) (res
 	if template == externalTemplate {
 		add = addExternal
 		if hasProvider(p) {
-			result.IfBroken = "If you have replaced the client in internal/provider, the template no longer fits it. " +
-				"Run this command without --template, and copy the code of your first external kind instead."
+			result.IfBroken = "If an earlier release generated internal/provider, update it as Wherry's CHANGELOG.md describes. " +
+				"If you have replaced the client there, the template no longer fits it. " +
+				"In that case, run this command without --template, and copy the code of your first external kind instead."
 		}
 	}
 
