@@ -78,6 +78,12 @@ func TestRenamedWebhooksAreRefused(t *testing.T) {
 			want:    "The Service is named team-operator-webhook-service" + inCode,
 		},
 		{
+			name:     "prefix in a program that mentions the kind Service",
+			overlay:  "resources: [../default]\nnamePrefix: team-",
+			mainEdit: edit{from: "logs.BindFlags(flags)", to: `_ = &corev1.Service{}`},
+			want:     "The Service is named team-operator-webhook-service" + inCode,
+		},
+		{
 			name:    "prefix with cert-manager",
 			overlay: "resources: [../cert-manager]\nnamePrefix: team-",
 			want:    "The Certificate is named team-operator-serving-cert, but the annotation",
@@ -103,6 +109,11 @@ func TestRenamedWebhooksAreRefused(t *testing.T) {
 			name:     "prefix that a flag can set",
 			overlay:  "resources: [../default]\nnamePrefix: team-",
 			mainEdit: edit{from: "logs.BindFlags(flags)", to: `flags.StringVar(&certificate.Service, "service", "", "")`},
+		},
+		{
+			name:     "prefix that the code sets in a copy of the options",
+			overlay:  "resources: [../default]\nnamePrefix: team-",
+			mainEdit: edit{from: "logs.BindFlags(flags)", to: `own := certificate; own.Service = os.Getenv("SERVICE")`},
 		},
 	}
 	for _, test := range tests {

@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -29,10 +30,7 @@ func serviceInSource(dir string) string {
 				mayDiffer = mayDiffer || fieldOf(options, "Hosts") != nil
 			}
 
-			// The user may have added a flag, as in flags.StringVar(&certificate.Service, ...).
-			if isSelector(node, "certificate", "Service") || isSelector(node, "certificate", "Hosts") {
-				mayDiffer = true
-			}
+			mayDiffer = mayDiffer || maySetNames(node)
 			return true
 		})
 	}
@@ -41,6 +39,23 @@ func serviceInSource(dir string) string {
 		return ""
 	}
 	return service
+}
+
+// maySetNames reports whether node assigns to a field called Service or Hosts, or takes its
+// address, as in flags.StringVar(&certificate.Service, ...).
+func maySetNames(node ast.Node) bool {
+	isNameField := func(expression ast.Expr) bool {
+		selector, ok := expression.(*ast.SelectorExpr)
+		return ok && (selector.Sel.Name == "Service" || selector.Sel.Name == "Hosts")
+	}
+
+	switch node := node.(type) {
+	case *ast.AssignStmt:
+		return slices.ContainsFunc(node.Lhs, isNameField)
+	case *ast.UnaryExpr:
+		return node.Op == token.AND && isNameField(node.X)
+	}
+	return false
 }
 
 // parseProgram parses the non-test Go files in the project's cmd directory. It skips files that it
