@@ -19,7 +19,7 @@ import (
 //
 //	var certificate = certs.Options{Service: "backup-webhook-service", ...}
 //
-// It returns "" if the code may use another name, since a wrong guess would cause a false warning.
+// It returns "" if the code may use another name, since a wrong guess would stop a deploy.
 func serviceInSource(dir string) string {
 	var service string
 	var mayDiffer bool
