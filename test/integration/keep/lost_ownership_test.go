@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -177,6 +178,39 @@ func TestAdoptedPVCGetsNoNewPassword(t *testing.T) {
 			f.must(apply())
 		})
 	}
+}
+
+// A PVC that was retained without a record, as by 0.23.0, cannot name its password. Its age shows
+// that it has an earlier owner's data.
+func TestInheritedPVCWithoutARecordGetsNoNewPassword(t *testing.T) {
+	inherit := func(t *testing.T) *fixture {
+		f := newFixture(t)
+		f.must(f.reconcileData(f.database("1", keep.Recreate)[1:]...))
+		time.Sleep(1100 * time.Millisecond) // creation times have whole seconds
+		f.recreateSite()
+		return f
+	}
+
+	t.Run("the password is lost", func(t *testing.T) {
+		f := inherit(t)
+		f.lose(f.password("login"))
+
+		f.wantLost(f.reconcileData(f.database("1")...), "/login is missing")
+		err := f.reconcileData(f.database("1")...)
+		f.wantLost(err, "/login is missing")
+
+		f.giveUp(err)
+		f.must(f.reconcileData(f.database("1")...))
+	})
+
+	t.Run("the password exists, and another is added later", func(t *testing.T) {
+		f := inherit(t)
+
+		f.must(f.reconcileData(f.database("1")...))
+		f.must(f.reconcileData(append(f.database("1"), retained(f.password("admin")))...))
+
+		f.wantExists(f.password("admin"))
+	})
 }
 
 // The old PVC still names the old password while it is terminating, and so does a stale cache.
