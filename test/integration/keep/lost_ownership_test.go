@@ -5,10 +5,13 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -201,6 +204,20 @@ func TestInheritedPVCWithoutARecordGetsNoNewPassword(t *testing.T) {
 
 		f.giveUp(err)
 		f.must(f.reconcileData(f.database("1")...))
+	})
+
+	t.Run("the password is lost, and cannot be read at first", func(t *testing.T) {
+		f := inherit(t)
+		f.lose(f.password("login"))
+		c := f.clientWithHook(func(_ string, obj client.Object) error {
+			if _, isSecret := obj.(*corev1.Secret); isSecret {
+				return errors.New("no access yet")
+			}
+			return nil
+		})
+
+		f.wantError(f.reconcileSet(c, dataSet, f.database("1")...), "no access yet")
+		f.wantLost(f.reconcileData(f.database("1")...), "/login is missing")
 	})
 
 	t.Run("the password exists, and another is added later", func(t *testing.T) {
