@@ -115,6 +115,11 @@ func TestRenamedWebhooksAreRefused(t *testing.T) {
 			overlay:  "resources: [../default]\nnamePrefix: team-",
 			mainEdit: edit{from: "logs.BindFlags(flags)", to: `own := certificate; own.Service = os.Getenv("SERVICE")`},
 		},
+		{
+			name:     "prefix with a second set of options",
+			overlay:  "resources: [../default]\nnamePrefix: team-",
+			mainEdit: edit{from: "var certificate =", to: "var own = certs.Options{Service: name()}\nvar certificate ="},
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

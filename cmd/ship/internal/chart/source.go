@@ -21,12 +21,12 @@ import (
 //
 // It returns "" if the code may use another name, since a wrong guess would stop a deploy.
 func serviceInSource(dir string) string {
-	var service string
+	var services []string
 	var mayDiffer bool
 	for _, file := range parseProgram(dir) {
 		ast.Inspect(file, func(node ast.Node) bool {
 			if options, ok := node.(*ast.CompositeLit); ok && isSelector(options.Type, "certs", "Options") {
-				service = stringValue(fieldOf(options, "Service"))
+				services = append(services, stringValue(fieldOf(options, "Service")))
 				mayDiffer = mayDiffer || fieldOf(options, "Hosts") != nil
 			}
 
@@ -35,10 +35,10 @@ func serviceInSource(dir string) string {
 		})
 	}
 
-	if mayDiffer {
+	if mayDiffer || len(services) != 1 {
 		return ""
 	}
-	return service
+	return services[0]
 }
 
 // maySetNames reports whether node assigns to a field called Service or Hosts, or takes its
