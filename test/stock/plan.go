@@ -101,6 +101,7 @@ var suites = []suite{
 	}},
 	{dir: "integration/hosted", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
+		{name: "TestFaultsWithASharedSecret", reason: needsSnapshots},
 		{name: "TestNamespaceIsDeleted", reason: needsNamespaceController},
 		{name: "TestRetainedDatabaseComesBack", reason: needsCollector},
 	}},
