@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // loopGauge collects the metric wherry_looping_objects. It queries the running controllers at each

@@ -11,8 +11,8 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/internal/testcontract"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
 // listenForDebugPage opens address. If that asks for any port, it first tries the one that make run

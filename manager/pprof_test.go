@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // An operator that opens its pprof port to a profiler must not publish its objects' names and

@@ -16,8 +16,8 @@ import (
 
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
 // A controller is on its manager's debug page from its creation until it stops, and again after a

@@ -22,9 +22,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/config"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 

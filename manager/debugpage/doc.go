@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package debugpage serves /debug/controllers/, a page that shows what the
-// controllers of a manager do, and why.
+// Package debugpage describes /debug/controllers/, a page that shows what the controllers of a
+// manager do, and why. The manager serves it on its PprofBindAddress.
 //
 //	/debug/controllers/                              problems, controllers, shards, cache and leader
 //	/debug/controllers/?q=web                        the objects with "web" in their names
@@ -12,7 +12,7 @@
 //
 // Browsers get HTML, other clients plain text that fits 100 columns, and
 // ?format=json returns the same as JSON. The page has names of objects and
-// fields, but no values. The manager serves it; programs rarely need this package.
+// fields, but no values.
 //
 // The text never breaks a word or a command, so a very long one can exceed the 100 columns.
 //

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
 // A part is the manager of one shard. A replica (one process of the operator) creates a part for

@@ -24,8 +24,8 @@ import (
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/controller/history"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/webhook"
 )
 

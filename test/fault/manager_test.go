@@ -11,7 +11,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // A controller is busy while it has work, but polls that change nothing are not work. Otherwise a

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package conformance is machinery of the fake client's tests, which programs rarely need. It has cases that run on the fake client
-// and on a real API server, and compares the responses.
+// Package conformance runs the same cases on the fake client and on a real API server, and compares
+// the responses.
 //
 // The server's responses are stored in testdata, so that the fake client can be tested without a server, and a change of the server
 // is visible as a diff. TestServer in test/integration/conformance checks the stored responses. With -record, it writes them again.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // An event starts a reconcile before a pending requeue or retry is due, so only the event is shown

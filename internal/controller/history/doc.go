@@ -1,9 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package history is machinery of controllers, which programs rarely need. It records
-// why a controller reconciled its objects and what it wrote, and finds objects that
-// are reconciled in a loop.
+// Package history records why a controller reconciled its objects and what it wrote, and finds
+// objects that are reconciled in a loop.
 //
 // A Recorder records every reconcile if the controller is shown on the debug
 // page. Otherwise it only counts reconciles, and records those of objects that

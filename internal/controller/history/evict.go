@@ -6,7 +6,7 @@ package history
 import (
 	"cmp"
 
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // maxBytes limits the size of the runs that a Recorder keeps, of all objects together.

@@ -34,9 +34,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/controller/history"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/config"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/internal/testcontract"
-	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
 // The limits of what a Recorder keeps in memory.

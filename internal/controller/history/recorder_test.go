@@ -30,7 +30,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/controller/history"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // TestRuns checks what the page says about the runs of a controller: causes,

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 const (

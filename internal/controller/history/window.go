@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 const (

@@ -1,9 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package recovery is machinery of controllers, which programs rarely need. It
-// records errors in user code that the controller recovered from: a predicate
-// that panicked, a rate limiter that returned a negative delay, a negative
+// Package recovery records errors in user code that a controller recovered from, such as a
+// predicate that panicked, a rate limiter that returned a negative delay, or a negative
 // RequeueAfter.
 //
 // Every fault is counted in wherry_contained_faults_total. Only the first one

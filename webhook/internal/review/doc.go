@@ -1,6 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package review is machinery of webhooks, which programs rarely need. It reads
-// requests with limits, writes responses, and has the metrics.
+// Package review reads the requests of webhooks within limits, writes their responses, and records
+// their metrics.
 package review

@@ -17,7 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // Most of these tests build a page with pageOf, which lists objects under a single controller, and

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // Wherever the record lacks something, the page says so.

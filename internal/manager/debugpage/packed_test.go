@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/cache"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 )
 
 // A kind is shown as packed if all its objects in all shards are. A shard without objects counts
