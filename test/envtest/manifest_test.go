@@ -172,7 +172,9 @@ func equivalentFiles(t *testing.T, a, b, version, kind string) map[string]string
 
 	return map[string]string{
 		"CRLF":                 strings.ReplaceAll(both, "\n", "\r\n"),
+		"CR":                   strings.ReplaceAll(both, "\n", "\r"),
 		"byte order mark":      "\uFEFF" + both,
+		"joined, with marks":   "\uFEFF---\n" + a + "\uFEFF---\n" + b,
 		"UTF-16 LE":            inUTF16(binary.LittleEndian, "\uFEFF"+strings.ReplaceAll(both, "\n", "\r\n")),
 		"UTF-16 BE":            inUTF16(binary.BigEndian, "\uFEFF"+both),
 		"Latin-1 in a comment": "# \xa9\n" + both,
@@ -215,7 +217,7 @@ func mistakenFiles(t *testing.T, a, b, kind string) map[string]mistakenFile {
 		"kind in lower case":    {text: strings.Replace(both, kind, lowerKind, 1), wantPattern: lowerKind},
 		"Latin-1":               {text: strings.ReplaceAll(both, "ö", "\xf6"), wantPattern: "UTF-8"},
 		"UTF-16 without a mark": {text: inUTF16(binary.LittleEndian, both), wantPattern: "m.yaml.*document 1"},
-		"joined, with marks":    {text: a + "\uFEFF---\n" + b, wantPattern: "m.yaml.*document 1"},
+		"no separator":          {text: a + b, wantPattern: "m.yaml.*separate objects with ---"},
 		"broken":                {text: both + "---\na: [b", wantPattern: "m.yaml.*document 3"},
 	}
 }
