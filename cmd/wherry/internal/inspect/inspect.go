@@ -30,6 +30,7 @@ type Inspection struct {
 	Edits         []string // advice for code that will not compile with Wherry
 	Findings      []string // advice for things that compile, but need the user's attention
 	ImportsWherry string   // the place of one direct import of Wherry, or "" if there is none
+	BuildTags     []string // the tags, such as e2e, that add files to a build for this platform
 
 	Imports map[string][]string // the places that import each third-party package, by import path
 

@@ -4,14 +4,11 @@
 package inspect
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
-	"go/build"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
 	"path"
 	"strings"
 
@@ -61,6 +58,9 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 
 	f.addTypes(path.Dir(name), file)
 	f.isExcluded = isExcluded(path.Base(name), text)
+	if f.isExcluded {
+		in.addBuildTags(path.Base(name), text)
+	}
 
 	for _, spec := range file.Imports {
 		in.usesEnvtest = in.usesEnvtest || strings.Trim(spec.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
@@ -106,18 +106,6 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 		}
 		return true
 	})
-}
-
-// isExcluded reports whether a Go file is compiled only with a build tag, or for another platform.
-func isExcluded(baseName string, text []byte) bool {
-	if strings.HasPrefix(baseName, "_") || strings.HasPrefix(baseName, ".") {
-		return false // no build has this file
-	}
-
-	ordinary := build.Default
-	ordinary.OpenFile = func(string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(text)), nil }
-	matches, err := ordinary.MatchFile(".", baseName)
-	return err == nil && !matches // the compiler reports an invalid constraint
 }
 
 // place returns the position of node as "file:line".

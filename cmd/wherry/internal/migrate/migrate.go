@@ -71,7 +71,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	}
 
 	if diagnostics == "" {
-		p.say("It builds.%s", code.EnvtestAdvice())
+		p.say("%s%s", buildVerdict(ctx, p, code.BuildTags), code.EnvtestAdvice())
 		p.printTodo(slices.Concat(p.todo, code.Findings))
 		p.printSilentChanges(runtimeVersion)
 		p.printNextSteps(ctx, to)

@@ -312,7 +312,7 @@ func (u *upgrade) build(ctx context.Context) error {
 
 	todo := slices.Concat(explain(diagnostics, u.mod, code), u.todo, u.workspace.overrides(), code.OldToolchains(u.mod))
 	if diagnostics == "" {
-		u.say("It builds. Run your tests next.")
+		u.say("%s Run your tests next.", buildVerdict(ctx, u.project, code.BuildTags))
 		u.printTodo(todo)
 		return nil
 	}
