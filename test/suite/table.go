@@ -134,7 +134,7 @@ var table = []group{
 const earlyReleases = "fc9f1928,bce41788"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "dbf2ef99"
+const lastRelease = "92541ec7"
 
 // slowest lists the packages to start first, so that none of them is left running alone at the end.
 // "." stands for the whole root module.
