@@ -118,7 +118,7 @@ func TestStatefulTemplate(t *testing.T) {
 	// That file looks for an annotation which this controller never sets, and would skip each backup.
 	t.Run("the last backup of 0.23.0", func(t *testing.T) {
 		file := filepath.Join(dir, "internal/controller/wiki_last_backup.go")
-		shell(t, repoRoot(t), "git show "+steppingStone+":test/release/testdata/backups/wiki_last_backup.go >'"+file+"'")
+		shell(t, repoRoot(t), "git show dbf2ef99:test/release/testdata/backups/wiki_last_backup.go >'"+file+"'")
 		defer shell(t, dir, "rm '"+file+"'")
 
 		output, _ := runWikiTests(t, dir, "TestWikiController/serve$")

@@ -124,14 +124,13 @@ var table = []group{
 	{name: "Parts of the wherry command", dir: "cmd/wherry", packages: everything, in: inTest | inLong, part: "command"},
 	{
 		name: "Releases", dir: "test/release", packages: []string{"."}, in: inLong, part: "release",
-		longFlags: []string{"-upgrade-from=" + earlyReleases + "," + lastRelease, "-test-before-merge", "-cache-miss"},
+		longFlags: []string{"-upgrade-from=" + oldestMerged + "," + lastRelease, "-test-before-merge", "-cache-miss"},
 	},
 	{name: "Tools for releases", dir: "test/release", packages: everything, in: inLong, part: "release"},
 }
 
-// earlyReleases are the commits of old releases that project upgrades are also tested from: 0.6.0,
-// which must go through 0.23.0, and 0.17.0, the oldest that is merged directly.
-const earlyReleases = "fc9f1928,bce41788"
+// oldestMerged is the commit of release 0.17.0, the oldest whose scaffold wherry upgrade merges.
+const oldestMerged = "bce41788"
 
 // lastRelease is the commit of the newest release.
 const lastRelease = "92541ec7"

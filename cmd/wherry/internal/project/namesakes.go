@@ -63,9 +63,7 @@ func (p *Project) followsNamesake(r resource.Resource) bool {
 		return false
 	}
 
-	// Releases up to 0.8.0 still used the unqualified names in this case, if they were free. A kind
-	// that was added back then must keep them. It can be recognized by its roles file, whose name has
-	// no prefix.
+	// A kind whose roles file has no prefix already uses the unqualified names, and must keep them.
 	return !p.Files.Has("config/rbac/" + strings.ToLower(r.Kind) + "_roles.yaml")
 }
 

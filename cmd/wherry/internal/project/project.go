@@ -33,9 +33,6 @@ const StorageMarker = "storageversion"
 type Project struct {
 	Files  *draft.Draft
 	Config *Config
-
-	// FlowStyle is set if new manifests should use flow style, to match the project's ManagerFile.
-	FlowStyle bool
 }
 
 // New returns an in-memory project that contains only a PROJECT file. If name is empty, it defaults
@@ -63,8 +60,7 @@ func Open(dir string) (*Project, error) {
 			"use kubebuilder create instead")
 	}
 
-	manager, _ := files.Read(ManagerFile) // a deleted file has no style to keep
-	p := &Project{Files: files, Config: config, FlowStyle: HasFlowStyle(manager)}
+	p := &Project{Files: files, Config: config}
 	return p, p.findLayouts()
 }
 

@@ -4,7 +4,6 @@
 package project
 
 import (
-	"bytes"
 	"fmt"
 	"path"
 	"strings"
@@ -13,15 +12,6 @@ import (
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
-
-// ManagerFile is the manifest that contains the operator's Deployment.
-const ManagerFile = "config/manager/manager.yaml"
-
-// HasFlowStyle reports whether manager, the content of a ManagerFile, uses the flow-style YAML, as
-// in {a: b}, that releases before 0.17.0 wrote.
-func HasFlowStyle(manager []byte) bool {
-	return bytes.Contains(manager, []byte("{matchLabels: *labels}"))
-}
 
 // inBlockStyle converts the manifests among a template's entries to block style, including the
 // items to be added to existing kustomizations.

@@ -43,31 +43,30 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
-const viaOlderCommand = "first merge with Wherry 0.23.0: see docs/upgrading.md#from-a-release-before-0170 in Wherry"
+var (
+	errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control")
+	errTooOld = errors.New("the project was created before Wherry 0.17.0, so its scaffold cannot be merged")
+)
 
-var errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control.\n" +
-	"If the project has never had that file, " + viaOlderCommand + ".\n" +
-	"Or copy what you want from the differences above, and run wherry upgrade. " +
+// byHand is the way across for a project that has no usable base.
+const byHand = "To upgrade without a merge, copy the Makefile's changes and any others that you want from the differences above. " +
 	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
-	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
+	"Then copy " + scaffold.BaseFile + " from a new project with the same names, commit, and repeat this command"
 
 // readRecord returns the project's copy of the scaffold that it last received, which serves as the
 // merge base.
 func (m *Merge) readRecord() (scaffold.Record, error) {
 	record, err := scaffold.ReadRecord(m.project.Files)
-	switch release := "v" + record.Release; {
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return record, errNoBase
 	case err != nil:
 		return record, err
-	case semver.Compare(release, "v"+origin.Number) > 0:
+	case semver.Compare("v"+record.Release, "v"+origin.Number) > 0:
 		return record, fmt.Errorf("the project's scaffold is from Wherry %s, "+
 			"and merging the one from Wherry %s would undo fixes: install a newer command", record.Release, origin.Number)
 	case record.IsTooOldToMerge():
-		return record, fmt.Errorf("the project's scaffold is from Wherry %s, so %s", record.Release, viaOlderCommand)
-	case semver.Compare(release, "v0.23.0") <= 0 && record.Base.HasFlowStyle():
-		// That merge may have withheld changes on purpose, which must not be reported as missing.
-		record.Previous = nil
+		return record, errTooOld
 	}
 	return record, nil
 }

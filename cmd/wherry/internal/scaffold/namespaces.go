@@ -73,7 +73,6 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 		Namespaces:   slices.Compact(names),
 		OwnNamespace: operatorNamespace,
 		Webhooks:     p.Config.HasWebhooks(),
-		FlowStyle:    p.FlowStyle,
 	}
 	result.Advice, err = writeOverlay(p, v)
 	result.Advice = append(result.Advice,

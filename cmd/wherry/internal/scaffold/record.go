@@ -23,9 +23,6 @@ import (
 )
 
 const (
-	// plainRelease is the only release that wrote BaseFile as plain text. Later releases compress it.
-	plainRelease = "0.6.0"
-
 	packedEntry   = "scaffold.txtar.gz.base64"
 	recordComment = "This is the scaffold without your edits. wherry upgrade --scaffold needs it as the base of its merge.\n" +
 		"Commit this file, and do not edit it. It is packed, so that replacing a text in all files does not change it.\n" +
@@ -38,10 +35,10 @@ const (
 // The file is a txtar archive with a single entry, which is another txtar archive, compressed with
 // gzip and encoded in base64. The encoding protects it from a project-wide search and replace. The
 // inner archive has Release as its comment, the files of Base under base/, and the files of
-// Previous under previous/.
+// Previous under previous/. A file can also hold just the files of Base, as plain text.
 type Record struct {
-	// Release is the Wherry release that wrote the record. Write defaults it to this command's
-	// release.
+	// Release is the Wherry release that wrote the record, or empty if it is plain text. Write
+	// defaults it to this command's release.
 	Release string
 	// Base is the scaffold that the project received most recently.
 	Base Base
@@ -50,8 +47,14 @@ type Record struct {
 	Previous Base
 }
 
-// IsTooOldToMerge reports whether a merge from r needs the special cases that only Wherry 0.23.0 has.
-func (r Record) IsTooOldToMerge() bool { return semver.Compare("v"+r.Release, "v0.17.0") < 0 }
+// IsTooOldToMerge reports whether r belongs to a project that was created before release 0.17.0.
+// Its manifests are in flow style, so today's would conflict with each of the user's edits.
+func (r Record) IsTooOldToMerge() bool {
+	// Release only tells who merged last, and a git hook may have reformatted the manifests. But the
+	// main.go of such a project has never had the check for stray arguments.
+	checksArguments := bytes.Contains(r.Base[project.Program+"/main.go"], []byte(".NArg()"))
+	return !checksArguments && semver.Compare("v"+r.Release, "v0.25.0") < 0
+}
 
 // ReadRecord returns the Record of a project. If it has none, the error is fs.ErrNotExist.
 func ReadRecord(files *draft.Draft) (Record, error) {
@@ -71,7 +74,7 @@ func ParseRecord(text []byte) (record Record, err error) {
 	case entries[packedEntry] != nil:
 		record, err = unpack(entries[packedEntry])
 	case entries[project.ConfigFile] != nil:
-		record = Record{Release: plainRelease, Base: entries}
+		record = Record{Base: entries}
 	}
 
 	if err == nil && record.Base[project.ConfigFile] == nil {

@@ -20,8 +20,8 @@ func TestPlainRecord(t *testing.T) {
 	record, err := ParseRecord([]byte("-- Makefile --\nall:\n-- PROJECT --\nversion: 3\n"))
 
 	must(t, err)
-	if record.Release != "0.6.0" || string(record.Base["Makefile"]) != "all:\n" || len(record.Base) != 2 {
-		t.Errorf("got %q, want both files of release 0.6.0", record)
+	if !record.IsTooOldToMerge() || string(record.Base["Makefile"]) != "all:\n" || len(record.Base) != 2 {
+		t.Errorf("got %q, want both files, too old to merge", record)
 	}
 }
 

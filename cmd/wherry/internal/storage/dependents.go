@@ -89,9 +89,9 @@ func (p *dependentsPass) rewrite(ctx context.Context, resource schema.GroupVersi
 		return err
 	}
 
-	// The references were not updated, but an interrupted run, or a release before 0.20.0, may have
-	// sent only the first patch. If so, remove this command as their field manager. The former manager
-	// is unknown by now, but it regains a reference the next time it applies it.
+	// The references were not updated, but an earlier run may have sent only the first patch. If so,
+	// remove this command as their field manager. The former manager is unknown by now, but it regains
+	// a reference the next time it applies it.
 	repaired, err := p.patch(ctx, resource, obj, giveBack)
 	if repaired != nil {
 		p.repaired++
