@@ -10,6 +10,7 @@ import (
 	"sync"
 	"weak"
 
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
 )
 
@@ -39,7 +40,8 @@ func claimName(mgr manager.Manager, name string) (release func(), err error) {
 		runtime.AddCleanup(client, forgetManager, key)
 	}
 	if names[name] {
-		return nil, fmt.Errorf("controller with name %s already exists in this manager, and the two would share their metrics; use another name (Named in the builder) or set SkipNameValidation", name)
+		return nil, fmt.Errorf("controller with name %s %w, and the two would share their metrics; "+
+			"use another name (Named in the builder) or set SkipNameValidation", name, extension.ErrNameInUse)
 	}
 	names[name] = true
 	return sync.OnceFunc(func() {

@@ -67,11 +67,12 @@ func TestSkippedCleanUpIsLogged(t *testing.T) {
 		must(t, external.Delete(f.ctx, f, f.site, remove))
 		f.wantLogged(`"error"="lookup 1"`)
 	})
-	t.Run("the object that the clean-up uses is missing", func(t *testing.T) {
+	t.Run("the used object is missing, and there is no resource", func(t *testing.T) {
 		f := newFixture(t)
 		f.startDeletingSite()
+		external := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: func() (*int, error) { return nil, errTimeout }}
 
-		_, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap("typo"), failWithTimeout)
+		_, err := external.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap("typo"), func(*int) error { return errTimeout })
 
 		must(t, err)
 		f.wantLogged(`"kind"="ConfigMap" "used"="typo"`)

@@ -70,6 +70,10 @@ func ExampleExternal() {
 		Condition:  "RecordCreated",
 		Find:       func() (*string, error) { return records[site.Name], nil },
 		CreateWait: time.Minute,
+
+		// A real provider has accounts, and other clusters can reach it, so set Place and Cluster.
+		NoPlace:   true,
+		NoCluster: true,
 	}
 	create := func() error {
 		fmt.Println("create")
@@ -116,8 +120,12 @@ func ExampleExternal_twoResources() {
 		return nil
 	}
 
-	role := keep.External[Role]{Condition: "RoleCreated", Find: findRole, CreateWait: callTimeout}
-	database := keep.External[Database]{Condition: "DatabaseCreated", Find: findDatabase, CreateWait: callTimeout}
+	role := keep.External[Role]{
+		Condition: "RoleCreated", Find: findRole, CreateWait: callTimeout, NoPlace: true, NoCluster: true,
+	}
+	database := keep.External[Database]{
+		Condition: "DatabaseCreated", Find: findDatabase, CreateWait: callTimeout, NoPlace: true, NoCluster: true,
+	}
 	cleanUp := func() error {
 		if err := database.Delete(ctx, c, db, dropDatabase); err != nil {
 			return err

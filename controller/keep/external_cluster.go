@@ -84,7 +84,10 @@ func (e External[T]) own(ctx context.Context, record resourceRecord, found *T) (
 		}
 
 		// Read the tag back, because another cluster may have claimed the resource at the same time.
-		found, err = e.Find()
+		matches, err := e.findMatches(ctx)
+		if err == nil {
+			found, err = e.onlyOf(matches)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -100,23 +103,27 @@ func (e External[T]) own(ctx context.Context, record resourceRecord, found *T) (
 
 	// Remove a request that has been carried out, or it would undo a later move back.
 	if strings.HasSuffix(record.obj.GetAnnotations()[record.adoptKey()], "/"+here) {
-		return found, record.annotate(ctx, record.adoptKey(), "")
+		return found, annotate(ctx, record.client, record.obj, record.adoptKey(), "")
 	}
 	return found, nil
 }
 
-// otherOwner returns the ID of the cluster that found belongs to, or "" if this one may delete it.
-func (e External[T]) otherOwner(ctx context.Context, record resourceRecord, found *T) (string, error) {
-	if e.Cluster == nil || e.ClusterOf(found) == "" {
-		return "", nil
-	}
+// firstDeletable returns the first of matches that this cluster may delete, or nil.
+func (e External[T]) firstDeletable(ctx context.Context, record resourceRecord, matches []*T) (*T, error) {
+	for _, match := range matches {
+		if e.Cluster == nil || e.ClusterOf(match) == "" {
+			return match, nil
+		}
 
-	tag := e.ClusterOf(found)
-	here, err := e.Cluster.Get(ctx, record.client)
-	if err != nil || here == "" || tag == here || record.mayTake(tag, here) {
-		return "", err
+		here, err := e.Cluster.Get(ctx, record.client)
+		if err != nil {
+			return nil, err
+		}
+		if tag := e.ClusterOf(match); here == "" || tag == here || record.mayTake(tag, here) {
+			return match, nil
+		}
 	}
-	return tag, nil
+	return nil, nil
 }
 
 // adoptKey returns the key of the annotation with which a person moves the resource. Its value is

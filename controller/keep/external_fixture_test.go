@@ -48,6 +48,8 @@ func newProviderFixture(t *testing.T) *providerFixture {
 	p.client, p.site = newSite()
 	p.external = keep.External[string]{
 		Condition:   "RecordCreated",
+		NoPlace:     true,
+		NoCluster:   true,
 		Find:        p.findRecord,
 		CreateWait:  createWait,
 		DidNothing:  func(err error) bool { return errors.Is(err, errRateLimit) },

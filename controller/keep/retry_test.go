@@ -61,7 +61,7 @@ func findNothing() (*int, error) { return nil, nil }
 func TestStalledCreationIsSentAgainWhenCreateWaitEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var operator siteOperator
-		external := keep.External[int]{Condition: "Created", CreateWait: createWait, Find: findNothing}
+		external := keep.External[int]{Condition: "Created", CreateWait: createWait, Find: findNothing, NoPlace: true, NoCluster: true}
 		sentAt := make(chan time.Time, 2)
 		create := func() error {
 			sentAt <- time.Now()
@@ -100,6 +100,8 @@ func TestSiblingsKeepTheirBackoff(t *testing.T) {
 	const maxCalls = 30 // in ten seconds, the backoff allows 11 for each Site
 	external := keep.External[int]{
 		Condition:  "Created",
+		NoPlace:    true,
+		NoCluster:  true,
 		CreateWait: time.Hour,
 		Find:       findNothing,
 		DidNothing: func(error) bool { return true },

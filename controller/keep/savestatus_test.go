@@ -53,7 +53,7 @@ func TestNoteIsSavedWholeOrNotAtAll(t *testing.T) {
 		expect.Equal(t, "status in memory", f.site.Status, SiteStatus{})
 
 		// External keeps its note in a condition, and does not attempt a creation without it.
-		external := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: findNothing}
+		external := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: findNothing, NoPlace: true, NoCluster: true}
 		_, err = external.Ensure(f.ctx, f, f.site, failWithTimeout)
 		wantError(t, err, "dropped the condition Created")
 	})

@@ -27,6 +27,10 @@ type share struct {
 	group  userGroup
 	used   client.Object
 	kind   schema.GroupVersionKind // the kind of used
+
+	// onUnknown is told about a user that keeps the finalizer in place only because this process has
+	// not reconciled it. It may be nil.
+	onUnknown func(user client.ObjectKey)
 }
 
 func (s share) id() finalizers.Share {
@@ -68,7 +72,7 @@ func (s share) release(ctx context.Context, verify bool) error {
 	}
 
 	s.used.GetObjectKind().SetGroupVersionKind(s.kind)
-	if err := client.RemoveFinalizer(ctx, s.client, nil, s.used, id.Finalizer); err != nil {
+	if err := client.RemoveFinalizer(ctx, quietClient{s.client}, nil, s.used, id.Finalizer); err != nil {
 		return fmt.Errorf("remove a finalizer from %s %s: %w", s.kind.Kind, id.Name, err)
 	}
 	return nil
@@ -108,14 +112,18 @@ func (s share) mayRely(ctx context.Context, user client.Object) (bool, error) {
 		return user.GetDeletionTimestamp() == nil || s.hasOwnFinalizer(user), nil
 	case sharing == finalizers.UsesOther || !s.hasOwnFinalizer(user) || controllerutil.ContainsFinalizer(s.used, named):
 		return false, nil
-	case user.GetDeletionTimestamp() == nil:
-		return true, nil
+	case user.GetDeletionTimestamp() != nil:
+		// The user may be unknown only because it has finished its cleanup since the list.
+		latest := live.Blank(user, s.group.kind, key)
+		if err := live.Get(ctx, s.client, latest); err != nil || !s.hasOwnFinalizer(latest) {
+			return false, client.IgnoreNotFound(err)
+		}
 	}
 
-	// The user may be unknown only because it has finished its cleanup since the list.
-	latest := live.Blank(user, s.group.kind, key)
-	err := live.Get(ctx, s.client, latest)
-	return err == nil && s.hasOwnFinalizer(latest), client.IgnoreNotFound(err)
+	if s.onUnknown != nil {
+		s.onUnknown(key)
+	}
+	return true, nil
 }
 
 // hasOwnFinalizer reports whether user has the finalizer whose cleanup needs the used object.

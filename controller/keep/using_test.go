@@ -114,7 +114,7 @@ func failNthPatch(t *testing.T, base client.WithWatch, n int, stored bool) clien
 
 // A Site uses Secret a, switches to b, and is deleted. Whichever write fails, one retry recovers.
 func TestUsingSurvivesAFailedWrite(t *testing.T) {
-	const writes = 6 // the Site and both Secrets each get and lose a finalizer
+	const writes = 7 // the Site and both Secrets each get and lose a finalizer, and the Site records its clean-up
 	for n := 1; n <= writes; n++ {
 		for _, stored := range []bool{false, true} {
 			t.Run(fmt.Sprintf("write %d, stored=%t", n, stored), func(t *testing.T) {
@@ -175,19 +175,18 @@ func TestOneFinalizerNameHoldsOneObjectInEachNamespace(t *testing.T) {
 	expect.Equal(t, "finalizers in the other namespace", len(inOtherNamespace.Finalizers), 1)
 }
 
-// A real client rejects such a name, and that error would block the deletion forever.
+// A real client rejects such a name, and that error would hide the way out.
 func TestInvalidNameIsNeverRead(t *testing.T) {
 	for _, name := range []string{"", "other/a"} {
 		t.Run("name="+name, func(t *testing.T) {
 			f := newFixture(t)
 			f.startDeletingSite()
 
-			for range 2 { // with the Site's finalizer, and after its removal
-				_, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap(name), failWithTimeout)
-				must(t, err)
-			}
+			_, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap(name), failWithTimeout)
+			wantReason(t, err, "ConfigMapMissing")
+			must(t, onlyError(keep.FinalizerUsing(f.ctx, f, f.site, "example.com/finished", configMap(name), failWithTimeout)))
 
-			expect.Equal(t, "requests", f.sentVerbs, []string{"list", "patch"})
+			expect.Equal(t, "requests", f.sentVerbs, []string{"list"})
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 // Watcher knows what a controller watches. It must be safe for concurrent use.
@@ -58,4 +59,20 @@ func ReportUntracked(ctx context.Context, kind schema.GroupKind) {
 	if t, ok := ctx.Value(watcherKey{}).(Tracker); ok {
 		t.ChildIsUntracked(ctx, kind)
 	}
+}
+
+// Quieter is implemented by the Watcher of a controller that uses TrackReads.
+type Quieter interface {
+	// BeginQuietWrite is called before a write that makes no difference to those who have read the
+	// object, and that succeeds only if the object still has the given resourceVersion. Its event
+	// triggers no reconcile. The caller must call end with the new version, or with "" after an error.
+	BeginQuietWrite(object types.UID, version string) (end func(written string))
+}
+
+// BeginQuietWrite calls the method of that name if the Watcher in ctx is a Quieter.
+func BeginQuietWrite(ctx context.Context, object types.UID, version string) (end func(written string)) {
+	if q, ok := ctx.Value(watcherKey{}).(Quieter); ok {
+		return q.BeginQuietWrite(object, version)
+	}
+	return func(string) {}
 }

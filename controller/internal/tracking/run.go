@@ -30,6 +30,7 @@ type run[request comparable] struct {
 	declared *Declared
 	done     chan struct{} // closed when all handlers have been removed
 	sawRead  atomic.Bool   // a read was observed, or the lack of one has been logged
+	quiet    quietWrites
 
 	// subscribeMu is held while a handler is added or removed. It is separate from mu because those
 	// operations can block on the informer while event handlers need mu.

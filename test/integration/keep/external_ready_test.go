@@ -19,6 +19,8 @@ import (
 func ensureRecord(ctx context.Context, site *Site, exists bool) error {
 	record := keep.External[string]{
 		Condition:  "RecordCreated",
+		NoPlace:    true,
+		NoCluster:  true,
 		CreateWait: time.Minute,
 		Find: func() (*string, error) {
 			if !exists {

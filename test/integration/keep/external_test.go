@@ -28,6 +28,8 @@ func TestCorrectedSpecIsCreatedWhenCreateWaitEnds(t *testing.T) {
 	var firstAttemptAt, createdAt atomic.Pointer[time.Time]
 	dnsRecord := keep.External[time.Time]{
 		Condition:  "RecordCreated",
+		NoPlace:    true,
+		NoCluster:  true,
 		CreateWait: createWait,
 		Find:       func() (*time.Time, error) { return createdAt.Load(), nil }, // nil until it exists
 	}
@@ -64,6 +66,8 @@ func TestResourceIsSwitchedOnAfterAFailedDeletion(t *testing.T) {
 	creations := 0
 	dnsRecord := keep.External[string]{
 		Condition:  "RecordCreated",
+		NoPlace:    true,
+		NoCluster:  true,
 		CreateWait: time.Millisecond,
 		Find:       func() (*string, error) { return recordAtProvider, nil },
 	}

@@ -103,6 +103,8 @@ func TestExternalRestoresAnOldCondition(t *testing.T) {
 	refusedErr := errors.New("the database is protected")
 	database := keep.External[string]{
 		Condition:  "Created",
+		NoPlace:    true,
+		NoCluster:  true,
 		CreateWait: time.Minute,
 		Find:       func() (*string, error) { return new("database"), nil },
 		DidNothing: func(err error) bool { return errors.Is(err, refusedErr) },

@@ -41,6 +41,9 @@ type Memory struct {
 
 	// Claims records which object each user keeps from being deleted.
 	Claims *Claims
+
+	// Cleanups records whose cleanup has succeeded.
+	Cleanups Cleanups
 }
 
 // asked lists the objects that were passed to keep.FinalizerUsing for one generation of a user. It
@@ -52,7 +55,9 @@ type asked struct {
 }
 
 // NewMemory returns an empty Memory.
-func NewMemory() *Memory { return &Memory{holds: lru.New(maxHolds), Claims: newClaims()} }
+func NewMemory() *Memory {
+	return &Memory{holds: lru.New(maxHolds), Claims: newClaims(), Cleanups: Cleanups{lru.New(maxCleanups)}}
+}
 
 // get returns the entry for h, or the zero value if there is none.
 func (m *Memory) get(h Hold) asked {
