@@ -243,14 +243,24 @@ func (s *APIServer) embeddedLine() ([]string, error) {
 // flags returns the flags of kube-apiserver, and other arguments.
 func (s *APIServer) flags(defaults map[string][]string) ([]flagValues, []string, error) {
 	if len(s.Args) == 0 {
-		return s.Configure().values(defaults), nil, nil
+		return s.Configure().values(s.withoutRangeInCluster(defaults)), nil, nil
 	}
 	words, err := render(s.Args, s)
 	if err != nil {
 		return nil, nil, err
 	}
 	flags, rest := s.Configure().take(words)
-	return flags.values(minimalFlags), rest, nil
+	return flags.values(s.withoutRangeInCluster(minimalFlags)), rest, nil
+}
+
+// withoutRangeInCluster lets a simulated cluster choose the addresses of its Services, because
+// controller-runtime's default range may belong to real hosts.
+func (s *APIServer) withoutRangeInCluster(defaults map[string][]string) map[string][]string {
+	if s.cluster {
+		defaults = maps.Clone(defaults)
+		delete(defaults, "service-cluster-ip-range")
+	}
+	return defaults
 }
 
 // prepare sets the port and Authn before the command line is created.

@@ -33,6 +33,11 @@ func TestEmbeddedLine(t *testing.T) {
 			slices.Delete(slices.Clone(defaults), 4, 6), ""},
 		{"by name alone", func(s *APIServer) { s.Configure().Enable("profiling") }, nil,
 			slices.Insert(slices.Clone(defaults), 6, serverFlag, "profiling=true"), ""},
+		{"a cluster chooses its own range", func(s *APIServer) { s.cluster = true }, []string{"--cluster"}, defaults[:6], ""},
+		{"a cluster with the user's range", func(s *APIServer) {
+			s.cluster = true
+			s.Configure().Set("service-cluster-ip-range", "10.0.0.0/24")
+		}, []string{"--cluster"}, defaults, ""},
 		{"a port", func(s *APIServer) { s.Port = "7000" }, []string{"--port", "7000"}, defaults, ""},
 		{"a port by flag", func(s *APIServer) { s.Port = "7000"; s.Configure().Set("secure-port", "7001") }, []string{"--port", "7001"}, defaults, ""},
 		{"loopback", func(s *APIServer) { s.Configure().Set("bind-address", "127.0.0.1") }, nil, defaults, ""},

@@ -25,7 +25,7 @@ func TestShipping(t *testing.T) {
 	t.Parallel()
 
 	term := newTerminal(t)
-	term.env = append(term.env, "NO_PROXY=.svc,10.0.0.0/24")
+	term.env = append(term.env, "NO_PROXY=.svc,240.0.0.0/16")
 	makeReleases(t, term)
 	server := lastLine(term.mustRun(t, "go run github.com/wherry-dev/wherry/test/envtest/build"))
 	scriptDir := filepath.Join(repoRoot(t), "test", "release", "testdata", "shipping")

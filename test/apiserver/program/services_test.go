@@ -6,6 +6,7 @@ package program_test
 import (
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"testing"
@@ -68,12 +69,50 @@ func TestClusterHasRoomForServices(t *testing.T) {
 	}
 }
 
+// A new cluster gives its Services reserved addresses, and a data directory keeps the range that it
+// was created with.
+func TestRangeOfServices(t *testing.T) {
+	plain := func(*server.Options) {}
+	asIn024 := func(o *server.Options) { o.Cluster, o.Flags = true, []string{"service-cluster-ip-range=10.0.0.0/24"} }
+	for name, tc := range map[string]struct {
+		starts     []func(*server.Options)
+		wantRanges string
+	}{
+		"new cluster":   {starts: []func(*server.Options){withCluster, plain, withCluster}, wantRanges: "240.0.0.0/16"},
+		"older cluster": {starts: []func(*server.Options){asIn024, withCluster}, wantRanges: "10.0.0.0/24 10.0.0.0/16"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			for i, mode := range tc.starts {
+				s := serve(t, func(o *server.Options) { o.DataDir, o.Storage = dir, file.Relaxed }, mode)
+				service, err := createService(t, s, fmt.Sprint("s", i))
+				must(t, err)
+				list, err := clientFor(t, s.Config()).NetworkingV1().ServiceCIDRs().List(t.Context(), metav1.ListOptions{})
+				must(t, err)
+				must(t, s.Stop())
+
+				var ranges []string
+				for _, item := range list.Items {
+					ranges = append(ranges, item.Spec.CIDRs...)
+				}
+				if got := strings.Join(ranges, " "); got != tc.wantRanges {
+					t.Fatalf("ranges after start %d = %s, want %s", i, got, tc.wantRanges)
+				}
+				if widest := ranges[len(ranges)-1]; !netip.MustParsePrefix(widest).Contains(netip.MustParseAddr(service.Spec.ClusterIP)) {
+					t.Errorf("address after start %d = %s, want one in %s", i, service.Spec.ClusterIP, widest)
+				}
+			}
+		})
+	}
+}
+
 // A cluster adds no second range if the user chose a range, or if calls to a mapped Service in the
 // second range would go through an HTTP proxy.
 func TestWhichClustersKeepOneRange(t *testing.T) {
 	const (
 		customRange   = "--apiserver-flag=service-cluster-ip-range=198.51.100.0/24"
 		mappedService = "--service=default/hooks=1"
+		plainRange    = "--apiserver-flag=service-cluster-ip-range=10.0.0.0/24"
 	)
 	tests := map[string]struct {
 		flag, noProxy string
@@ -89,7 +128,7 @@ func TestWhichClustersKeepOneRange(t *testing.T) {
 			// and the test's client ignores them.
 			t.Setenv("HTTPS_PROXY", "127.0.0.1:1")
 			t.Setenv("NO_PROXY", tc.noProxy)
-			config := start(t, "--storage=memory", "--cluster", tc.flag).config(t)
+			config := start(t, "--storage=memory", "--cluster", plainRange, tc.flag).config(t)
 			config.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
 
 			ranges, err := clientFor(t, config).NetworkingV1().ServiceCIDRs().List(t.Context(), metav1.ListOptions{})

@@ -45,15 +45,15 @@ func (p *parts) clusterSeeds() []seeded {
 	return []seeded{lease, all, classes, p.moreServices()}
 }
 
-// moreServices returns a second range of ClusterIPs, unless the user has chosen the first. The first cannot simply be larger, because
+// moreServices returns a second range of ClusterIPs if the first is that of a plain server. The first cannot simply be larger, because
 // Kubernetes keeps the one that a data folder has. A NO_PROXY that lists only the first would no longer serve for Options.Services.
 func (p *parts) moreServices() seeded {
 	ranges := seeded{resource: schema.GroupResource{Group: networking.GroupName, Resource: "servicecidrs"}}
 	needsFirst := len(p.options.Services) > 0 && !egress.IsProxied("10.0.0.1") && egress.IsProxied("10.0.255.1")
-	if p.flags.ServiceClusterIPRanges == serviceRange && !needsFirst {
+	if p.flags.ServiceClusterIPRanges == plainRange && !needsFirst {
 		ranges.add("", &networking.ServiceCIDR{
 			ObjectMeta: metav1.ObjectMeta{Name: "more-services"},
-			Spec:       networking.ServiceCIDRSpec{CIDRs: []string{clusterServiceRange}},
+			Spec:       networking.ServiceCIDRSpec{CIDRs: []string{widenedRange}},
 		})
 	}
 	return ranges

@@ -46,7 +46,7 @@ func Guard(services listers.ServiceLister) utilnet.DialFunc {
 		if slices.Contains(proxies, address) {
 			return nil, fmt.Errorf(noContainers+"the embedded API server does not send requests for Services, pods and nodes "+
 				"to the proxy %s, because their addresses are simulated: list a real host in NO_PROXY, and for --service also .svc "+
-				"and the range of ClusterIPs (by default 10.0.0.0/16); %s", address, advice)
+				"and the range of ClusterIPs (240.0.0.0/16 in a new cluster, and otherwise 10.0.0.0/16); %s", address, advice)
 		}
 
 		host, _, err := net.SplitHostPort(address)

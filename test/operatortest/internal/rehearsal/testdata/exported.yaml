@@ -81,8 +81,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: chosen-address
-  annotations: {print: "{.spec.clusterIP} {.spec.ports[0].nodePort}", want: 10.0.0.10 30010}
-spec: {type: NodePort, clusterIP: 10.0.0.10, ports: [{port: 80, nodePort: 30010}]}
+  annotations: {print: "{.spec.clusterIP} {.spec.ports[0].nodePort}", want: 240.0.0.10 30010}
+spec: {type: NodePort, clusterIP: 240.0.0.10, ports: [{port: 80, nodePort: 30010}]}
 ---
 apiVersion: v1
 kind: Service
