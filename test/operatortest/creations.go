@@ -26,6 +26,12 @@ func (c *creations) add(key written.Key) {
 	c.keys = append(slices.DeleteFunc(c.keys, sameObjectAs(key)), key)
 }
 
+func (c *creations) all() []written.Key {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.keys)
+}
+
 // keysOf returns the keys of objects, in the order and the versions in which the test has created
 // them. Objects that have not been recorded come first.
 func (c *creations) keysOf(objects []unstructured.Unstructured) []written.Key {

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -20,6 +21,8 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+
+	"golang.org/x/net/http/httpproxy"
 )
 
 // envPrebuilt names the environment variable that says where programs to download
@@ -60,6 +63,19 @@ type prebuilt struct {
 	client       *http.Client
 }
 
+// newTransport returns the transport for downloads. It avoids the process's default resolver and
+// proxy, with which operatortest.Main keeps tests from other machines.
+func newTransport() *http.Transport {
+	proxyFor := httpproxy.FromEnvironment().ProxyFunc()
+	return &http.Transport{
+		Proxy:       func(request *http.Request) (*url.URL, error) { return proxyFor(request.URL) },
+		DialContext: (&net.Dialer{Resolver: &net.Resolver{}}).DialContext,
+
+		ForceAttemptHTTP2: true,
+		DisableKeepAlives: true, // a connection that is kept open would be a leaked goroutine to some tests
+	}
+}
+
 // openPrebuilt returns the directory that a value of envPrebuilt names.
 func openPrebuilt(place string) (*prebuilt, error) {
 	if strings.HasPrefix(place, "https://") || strings.HasPrefix(place, "http://") {
@@ -68,9 +84,7 @@ func openPrebuilt(place string) (*prebuilt, error) {
 			return nil, fmt.Errorf("%s=%s is not an address: correct it, and write special characters of a password with %%", envPrebuilt, redact(place))
 		}
 		url := strings.TrimSuffix(place, "/")
-		// A connection that is kept open would be a leaked goroutine to some tests.
-		transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-		return &prebuilt{address: redact(url), url: url, client: &http.Client{Transport: transport}}, nil
+		return &prebuilt{address: redact(url), url: url, client: &http.Client{Transport: newTransport()}}, nil
 	}
 	if !filepath.IsAbs(place) {
 		return nil, fmt.Errorf("%s=%s is neither an http or https address nor an absolute path: correct it, or set it to off to have the API server program built", envPrebuilt, redact(place))

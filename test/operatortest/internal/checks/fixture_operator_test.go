@@ -13,6 +13,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -249,5 +250,7 @@ func (o *scriptedOperator) MalformedWrites() map[written.Rejection]time.Time { r
 func (o *scriptedOperator) Versions(schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion {
 	return o.versions
 }
+
+func (o *scriptedOperator) Installed() []*unstructured.Unstructured { return nil }
 
 func (o *scriptedOperator) ExcuseNames(marker string) { o.excused = marker }

@@ -10,6 +10,7 @@ type Effect string
 // These are the effects on the test's own objects.
 const (
 	NoCRD            Effect = "no CRD"
+	Unreadable       Effect = "unreadable"
 	Ignored          Effect = "ignored"
 	NotReady         Effect = "not ready"
 	NotReadyIfNew    Effect = "not ready if new"
@@ -28,6 +29,7 @@ const (
 	fieldOwner  Effect = "FieldOwner"
 	newImage    Effect = "new image"
 	restarted   Effect = "restarted"
+	stopped     Effect = "scaled to zero"
 )
 
 // These effects are followed by the path of a field, as in "changed spec.replicas".
@@ -35,6 +37,8 @@ const (
 	changed Effect = "changed" // outside the metadata and status
 	lost    Effect = "lost"    // the new CRD drops this part of the status
 	invalid Effect = "invalid" // the new CRD rejects this part of the status
+
+	unlikeNew Effect = "unlike new" // an upgraded child differs here from that of a new object
 )
 
 func (e Effect) at(path string) Effect { return e + " " + Effect(path) }

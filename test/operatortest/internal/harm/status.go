@@ -41,15 +41,21 @@ func (s Set) AddStatus(obj *unstructured.Unstructured, newSchema *apiextensionsv
 	}
 
 	for _, path := range invalidPaths(pruned["status"], structural.Properties["status"]) {
-		s.Add(obj, invalid.at(path), "has a status that the new CRD rejects at "+path+", so writes of its status can fail")
+		s.AddInvalidStatus(obj, path)
 	}
 	return nil
 }
 
+// AddInvalidStatus adds a part of obj's status that its new schema rejects.
+func (s Set) AddInvalidStatus(obj *unstructured.Unstructured, path string) {
+	path = listIndex.ReplaceAllString(path, "")
+	s.Add(obj, invalid.at(path), "has a status that the new CRD rejects at "+path+", so writes of its status can fail")
+}
+
 var listIndex = regexp.MustCompile(`\[\d+\]`)
 
-// invalidPaths returns the paths at which status violates its schema, without list indexes. It omits
-// the validator's messages, which may quote a value, and does not evaluate CEL rules.
+// invalidPaths returns the paths at which status violates its schema. It omits the
+// validator's messages, which may quote a value, and does not evaluate CEL rules.
 func invalidPaths(status any, statusSchema schema.Structural) (paths []string) {
 	if status == nil {
 		return nil
@@ -60,7 +66,7 @@ func invalidPaths(status any, statusSchema schema.Structural) (paths []string) {
 	for _, err := range validator.Validate(status).Errors {
 		path := "status"
 		if violation, ok := errors.AsType[*openapierrors.Validation](err); ok {
-			path = listIndex.ReplaceAllString(violation.Name, "")
+			path = violation.Name
 		}
 		paths = append(paths, path)
 	}

@@ -30,8 +30,8 @@ func (s Set) AddChangedValues(before, after *unstructured.Unstructured) {
 	}
 }
 
-// notKept returns the paths of the values in old that current lacks. Additions and the order of a
-// list do not count, so a path has no indexes.
+// notKept returns the paths of the values in old that current lacks. Additions do not count, and
+// only a list of plain values has an order, so a path has no indexes.
 func notKept(path string, old, current any) (paths []string) {
 	switch old := old.(type) {
 	case nil: // null means the same as a missing field
@@ -42,6 +42,9 @@ func notKept(path string, old, current any) (paths []string) {
 		}
 	case []any:
 		items, _ := current.([]any)
+		if isPlain(old) && !isSubsequence(old, items) {
+			return []string{path}
+		}
 		for _, item := range old {
 			paths = append(paths, itemNotKept(path, item, items)...)
 		}
@@ -56,6 +59,25 @@ func notKept(path string, old, current any) (paths []string) {
 		return []string{path}
 	}
 	return paths
+}
+
+// isPlain reports whether list has only strings, numbers and Booleans, as a container's args do.
+func isPlain(list []any) bool {
+	return !slices.ContainsFunc(list, func(item any) bool {
+		_, isMap := item.(map[string]any)
+		_, isList := item.([]any)
+		return isMap || isList
+	})
+}
+
+// isSubsequence reports whether items has all the plain values of old, in the same order.
+func isSubsequence(old, items []any) bool {
+	for _, item := range items {
+		if len(old) > 0 && old[0] == item {
+			old = old[1:]
+		}
+	}
+	return len(old) == 0
 }
 
 // itemNotKept is notKept for an item of a list. The item is kept if any of items has all its values.

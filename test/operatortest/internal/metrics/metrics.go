@@ -12,6 +12,7 @@ const (
 	workers         = "controller_runtime_max_concurrent_reconciles"
 	activeWorkers   = "controller_runtime_active_workers"
 	queueDepth      = "workqueue_depth"
+	unreadable      = "wherry_cache_unreadable_object"
 
 	reconcilerPanics = "controller_runtime_reconcile_panics_total"
 	webhookPanics    = "controller_runtime_webhook_panics_total"
@@ -44,11 +45,19 @@ type Activity struct {
 	Busy bool
 	// BusyOf holds the names of the busy controllers.
 	BusyOf map[string]bool
+	// Unreadable lists the first objects of each kind that the operator's cache cannot decode.
+	Unreadable []Object
+}
+
+// An Object identifies an object as the metrics do.
+type Object struct {
+	Group, Kind string
+	Key         string // NAMESPACE/NAME, or only the name
 }
 
 // Parse reads metrics in Prometheus' text format.
 func Parse(text []byte) (Scrape, error) {
-	all, err := parseSamples(text, reconciles, reconcileErrors, workers, activeWorkers, queueDepth,
+	all, err := parseSamples(text, reconciles, reconcileErrors, workers, activeWorkers, queueDepth, unreadable,
 		reconcilerPanics, webhookPanics, converterPanics, containedFaults)
 	if err != nil {
 		return Scrape{}, err
@@ -75,6 +84,11 @@ func activityIn(all samples) Activity {
 		activity.Reconciles += count
 		activity.Successes += successes
 		activity.SuccessesOf[controller] = successes
+	}
+
+	for _, sample := range all[unreadable] {
+		labels := sample.Metric
+		activity.Unreadable = append(activity.Unreadable, Object{string(labels["group"]), string(labels["kind"]), string(labels["object"])})
 	}
 
 	for _, gauge := range []string{activeWorkers, queueDepth} {

@@ -4,6 +4,7 @@
 package operatorlog
 
 import (
+	"regexp"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -16,6 +17,9 @@ type Failures struct {
 	Count      int
 	Latest     string // the text of the latest error
 	Controller string // the name of the controller that logged it
+
+	// DecodeError says why the operator's cache cannot read the object, if it has logged that.
+	DecodeError string
 }
 
 type reconciledObject struct {
@@ -38,7 +42,29 @@ func (l *Log) LatestError() *ReconcileError { return l.latestError.Load() }
 func (p *Process) FailuresOf(kind string, name types.NamespacedName) Failures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.failures[reconciledObject{kind: kind, name: name}]
+	object := reconciledObject{kind: kind, name: name}
+	failures := p.failures[object]
+	failures.DecodeError = p.decodeErrors[object]
+	return failures
+}
+
+// unreadableError matches the text of a cache.ErrUnreadable. It captures the kind, the namespace,
+// the name and the cause.
+var unreadableError = regexp.MustCompile(`(\w+) (?:([^ /]+)/)?([^ /]+) cannot be read: (.+)`)
+
+// noteDecodeError records the cause if e is about an object that the cache cannot read.
+func (p *Process) noteDecodeError(e *entry) {
+	if !e.contains(" cannot be read: ") {
+		return
+	}
+	match := unreadableError.FindStringSubmatch(e.errorText())
+	if match == nil {
+		return
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.decodeErrors[reconciledObject{kind: match[1], name: types.NamespacedName{Namespace: match[2], Name: match[3]}}] = match[4]
 }
 
 // noteFailure records the reconciler error in e, if any.

@@ -62,6 +62,8 @@ type Process struct {
 	failures map[reconciledObject]Failures
 	loops    []Loop
 
+	decodeErrors map[reconciledObject]string
+
 	debugPage string // a URL
 
 	// logged holds the panics seen in the log, and counted holds those passed to NoteCounts.
@@ -71,6 +73,7 @@ type Process struct {
 // NewProcess returns the writer for the output of a new process.
 func (l *Log) NewProcess() *Process {
 	p := &Process{log: l, checkedFields: map[string]bool{}, failures: map[reconciledObject]Failures{}}
+	p.decodeErrors = map[reconciledObject]string{}
 	joiner := &blockJoiner{onEntry: p.read}
 	p.probes = &probeFilter{out: l.options.Out}
 	p.probes.isStarting.Store(true)
@@ -86,6 +89,7 @@ func (p *Process) read(line []byte) {
 	e := &entry{text: withoutColors(string(line))}
 	p.noteDebugPage(e)
 	p.noteFailure(e)
+	p.noteDecodeError(e)
 	p.noteLoop(e)
 	p.noteMistake(e)
 	p.notePanic(e)

@@ -4,6 +4,7 @@
 // Package proxy keeps an operator under test from acting on real services. It gives the operator an
 // HTTP proxy that refuses every request, and exempts this machine and the hosts that the test names.
 // Only clients that obey HTTP_PROXY and HTTPS_PROXY are covered, as Go's HTTP and gRPC clients do.
+// [GuardProcess] does the same for a reconciler that runs in the test's own process.
 package proxy
 
 import (
@@ -26,14 +27,16 @@ type Proxy struct {
 	serving sync.WaitGroup
 	exempt  []string
 
+	onRefused func(host string) // may be nil
+
 	mu      sync.Mutex
 	refused sets.Set[string]
 }
 
 // Start starts a proxy on a loopback port. settings are the arguments and the variables, each as
 // NAME=value, that the test gives to the operator. If they choose a proxy themselves, even an empty
-// one, Start returns nil.
-func Start(ctx context.Context, settings []string) (*Proxy, error) {
+// one, Start returns nil. onRefused, if set, is called at the first request for each host.
+func Start(ctx context.Context, settings []string, onRefused func(host string)) (*Proxy, error) {
 	if slices.ContainsFunc(settings, choosesProxy) {
 		return nil, nil
 	}
@@ -42,7 +45,7 @@ func Start(ctx context.Context, settings []string) (*Proxy, error) {
 		return nil, err
 	}
 
-	p := &Proxy{exempt: exemptHosts(settings), refused: sets.New[string]()}
+	p := &Proxy{exempt: exemptHosts(settings), onRefused: onRefused, refused: sets.New[string]()}
 	p.server = &http.Server{Addr: listener.Addr().String(), Handler: http.HandlerFunc(p.refuse), ReadHeaderTimeout: time.Minute}
 	p.serving.Go(func() { _ = p.server.Serve(listener) }) // ends with Stop
 	return p, nil
@@ -75,7 +78,12 @@ func exemptHosts(settings []string) []string {
 func (p *Proxy) refuse(_ http.ResponseWriter, request *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.refused.Insert(request.URL.Hostname())
+
+	host := request.URL.Hostname()
+	if p.onRefused != nil && !p.refused.Has(host) {
+		p.onRefused(host)
+	}
+	p.refused.Insert(host)
 
 	// Drop the connection, because the operator could mistake a response for the service's own.
 	panic(http.ErrAbortHandler)

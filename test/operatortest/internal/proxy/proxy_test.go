@@ -26,6 +26,10 @@ func TestMain(m *testing.M) {
 		request(strings.Fields(urls))
 		return
 	}
+	if os.Getenv(guardedVariable) != "" {
+		playGuardedProcess()
+		return
+	}
 	m.Run()
 }
 
@@ -60,7 +64,7 @@ func TestWhichHostsAreRefused(t *testing.T) {
 		"NO_PROXY has both": {settings: []string{"no_proxy=a.invalid,b.invalid"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := Start(t.Context(), tc.settings)
+			p, err := Start(t.Context(), tc.settings, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +83,7 @@ func TestWhichHostsAreRefused(t *testing.T) {
 // A test that sets a proxy variable keeps its own choice, for example of a company's proxy.
 func TestOwnProxy(t *testing.T) {
 	for _, setting := range []string{"HTTP_PROXY=", "https_proxy=http://proxy.invalid"} {
-		p, err := Start(t.Context(), []string{setting})
+		p, err := Start(t.Context(), []string{setting}, nil)
 
 		expect.ErrorIs(t, setting+": Start", err, nil)
 		expect.Equal(t, setting+": variables", len(p.Variables()), 0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -57,6 +58,8 @@ type Monitor interface {
 type Manifests interface {
 	// Versions returns the versions in the CRD of kind, or nil if there is no such CRD.
 	Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion
+	// Installed returns the objects in the installed release's manifests, and the prerequisites.
+	Installed() []*unstructured.Unstructured
 	// ExcuseNames keeps the test from failing when a role's resourceNames lack a name that contains
 	// marker. CheckSpecs uses it for the names that it makes up.
 	ExcuseNames(marker string)

@@ -67,6 +67,14 @@ func (o Observer) awaitSample(ctx context.Context, report *Report) (Baseline, er
 	return Baseline{Reaction: now, LastingError: lastingError}, nil
 }
 
+// AwaitNew waits until the operator has finished with an object that the test has not waited for.
+// Unlike Await, it accepts an object that the operator ignores.
+func AwaitNew(ctx context.Context, target Target) (Snapshot, error) {
+	ready := Status{Conditions: []metav1.Condition{{Type: "Ready", Status: metav1.ConditionTrue}}}
+	now, err := newObserver(ctx, target).SettleOnSample(ctx, Snapshot{}, beforeCheck, ready)
+	return now.Snapshot, err
+}
+
 // ShowsEarlierReconcile reports whether the object's managedFields suggest that it was reconciled
 // at some point: either its status was written, or the operator set some other field. CRD defaults
 // do not count, since they have no entry in managedFields.

@@ -29,6 +29,8 @@ type Target struct {
 	Object written.Key
 	// Except holds the check's except arguments: the fields or kinds that the test wants left out.
 	Except []string
+	// Created lists the objects that the test has created. Only CheckUpgrade needs it.
+	Created []written.Key
 }
 
 // Report collects the warnings and notes of a check. A failure is returned as an error instead.

@@ -4,9 +4,12 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/harm"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/subject"
 )
 
@@ -23,7 +27,18 @@ func (c *check) checkObjects(ctx context.Context) error {
 		return err
 	}
 
-	working, err := c.keepWorking(ctx, c.objects)
+	// Do this first, because a rule that rejects a status can also reject the next steps' writes.
+	for _, o := range c.objects {
+		if err := c.checkStatus(ctx, o); err != nil {
+			return err
+		}
+	}
+
+	readable, err := c.keepReadable(ctx)
+	if err != nil {
+		return err
+	}
+	working, err := c.keepWorking(ctx, readable)
 	if err != nil {
 		return err
 	}
@@ -43,6 +58,28 @@ func (c *check) checkObjects(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// keepReadable returns the objects that the new release can decode, and adds a harm for each of the
+// others.
+func (c *check) keepReadable(ctx context.Context) (readable []oldObject, err error) {
+	now, err := c.main.Observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, o := range c.objects {
+		key := metrics.Object{Group: o.Object.Group, Kind: o.Object.Kind, Key: path.Join(o.Object.Namespace, o.Object.Name)}
+		if !slices.Contains(now.Activity.Unreadable, key) {
+			readable = append(readable, o)
+			continue
+		}
+		c.hasUnreadable = true
+		c.harms.Add(o.Sample.Obj, harm.Unreadable, "cannot be decoded by the new release, which therefore never reconciles it: "+
+			cmp.Or(o.Failures().DecodeError, "the operator's log has the cause")+
+			". Let the Go type accept the stored value, or make the change in a new API version")
+	}
+	return readable, nil
 }
 
 // keepWorking returns the objects that work as well as before the upgrade, and adds a harm for each
@@ -109,10 +146,15 @@ func (c *check) checkStored(ctx context.Context, o oldObject) error {
 		return err
 	}
 	c.harms.AddChangedValues(o.Sample.Obj, stored)
+	return nil
+}
 
+// checkStatus checks that the new CRD preserves and accepts the old status of o.
+func (c *check) checkStatus(ctx context.Context, o oldObject) error {
 	for _, version := range o.Running.Versions(o.Object.GroupKind()) {
 		if version.Name == o.Object.Version && version.Schema != nil {
-			return c.harms.AddStatus(o.Sample.Obj, version.Schema.OpenAPIV3Schema)
+			schema := version.Schema.OpenAPIV3Schema
+			return errors.Join(c.harms.AddStatus(o.Sample.Obj, schema), c.checkStatusRules(ctx, o, schema))
 		}
 	}
 	return nil

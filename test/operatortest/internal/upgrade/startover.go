@@ -30,10 +30,18 @@ var ever = time.Unix(0, 0)
 // has created, and creates the objects again as they were before the upgrade. It reports whether they
 // all work, in which case the cluster has exactly the children that the new release needs.
 func (c *check) startOver(ctx context.Context) (isComplete bool, err error) {
+	if c.hasUnreadable {
+		return false, nil // it would neither lose its finalizers, nor work if it were new
+	}
 	children, err := c.findAllChildren(ctx, ever)
 	if err != nil {
 		return false, err
 	}
+	containers, err := c.findSupersededContainers(ctx)
+	if err != nil {
+		return false, err
+	}
+	children = append(children, containers...)
 
 	// Delete the newest object first, because it may depend on an older one.
 	gone := sets.New[types.UID]()
@@ -128,13 +136,6 @@ func (c *check) findAllChildren(ctx context.Context, since time.Time) ([]*unstru
 	return slices.DeleteFunc(children, func(child *unstructured.Unstructured) bool {
 		return slices.ContainsFunc(child.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return !owners.Has(ref.UID) })
 	}), nil
-}
-
-// isSharedContainer reports whether the operator has created a Namespace or a CRD at its start.
-// Deleting it would also delete what the test and the manifests have put there.
-func isSharedContainer(key written.Key, record written.Object, startedAt time.Time) bool {
-	kind := key.GroupKind().String()
-	return record.CreatedAt.Before(startedAt) && (kind == "Namespace" || kind == "CustomResourceDefinition.apiextensions.k8s.io")
 }
 
 // findAllPVCs returns the PVCs that Kubernetes has created for the operator's StatefulSets. It omits

@@ -42,8 +42,8 @@ metadata: {name: shop-role}
 rules:
 - {apiGroups: [example.com], resources: ["*"], verbs: ["*"]}
 - {apiGroups: [apps], resources: [deployments], verbs: ["*"]}
-- {apiGroups: [apps], resources: [statefulsets], verbs: ["*"]}
-- {apiGroups: [""], resources: [secrets, persistentvolumeclaims], verbs: ["*"]}
+- {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], verbs: ["*"]}
+- {apiGroups: [""], resources: [secrets, persistentvolumeclaims, namespaces], verbs: ["*"]}
 - {apiGroups: [""], resources: [configmaps], verbs: [get, list, watch, create, patch, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,0 +1,43 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package proxy
+
+import (
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// OnlineVariable names the hosts that make run and a test's own process may reach, separated by
+// commas. A true value, such as 1, stands for all hosts.
+const OnlineVariable = "WHERRY_ONLINE"
+
+// Online is the user's choice in OnlineVariable.
+type Online struct {
+	All   bool
+	Hosts []string // each also stands for its subdomains
+}
+
+// ReadOnline parses OnlineVariable.
+func ReadOnline() Online {
+	value := strings.ToLower(strings.TrimSpace(os.Getenv(OnlineVariable)))
+	if all, err := strconv.ParseBool(value); err == nil {
+		return Online{All: all}
+	}
+	return Online{Hosts: strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })}
+}
+
+// Settings returns the settings for Start that exempt the hosts.
+func (o Online) Settings() (settings []string) {
+	for _, host := range o.Hosts {
+		settings = append(settings, "NO_PROXY="+host)
+	}
+	return settings
+}
+
+// Assignment returns the words that a user can put before a command to allow host too.
+func (o Online) Assignment(host string) string {
+	return OnlineVariable + "=" + strings.Join(slices.Concat(o.Hosts, []string{host}), ",")
+}
