@@ -20,7 +20,6 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/examples/guides/status"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -69,8 +68,8 @@ func (r *listCounter) List(ctx context.Context, list client.ObjectList, opts ...
 	return r.Reader.List(ctx, list, opts...)
 }
 
-// When new pods do not start, keep.Ready names a kubectl command that shows why. The guide's
-// ReadyWithPodReason lists the pods and reports the reason itself.
+// When new pods do not start, keep.Ready names a kubectl command that shows why.
+// keep.WithPodReason lists the pods and reports the reason itself.
 func TestReadinessOfABrokenRollout(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -91,12 +90,7 @@ func TestReadinessOfABrokenRollout(t *testing.T) {
 
 			reader := &listCounter{Reader: c}
 			ready := func() error { return keep.Ready(web) }
-			readyWithPodReason := func() error {
-				result, err := status.ReadyWithPodReason(t.Context(), reader, web)
-				wantRequeue := err != nil
-				expect.Equal(t, "RequeueAfter is set", result.RequeueAfter > 0, wantRequeue)
-				return err
-			}
+			readyWithPodReason := func() error { return keep.WithPodReason(t.Context(), reader, web, ready()) }
 
 			available(t, web)
 			expect.ErrorIs(t, "a ready Deployment", readyWithPodReason(), nil)
@@ -107,7 +101,7 @@ func TestReadinessOfABrokenRollout(t *testing.T) {
 				web.Spec.Template.Annotations = tc.annotations
 				web.Spec.Template.Spec.NodeSelector = tc.nodeSelector
 			})
-			awaitState(t, web, readyWithPodReason, "Reconciling ChildNotReady: Pod web-", tc.wantPodReason)
+			awaitState(t, web, readyWithPodReason, "Reconciling ChildNotReady", "; Pod web-", tc.wantPodReason)
 			message := awaitState(t, web, ready, "Reconciling ChildNotReady", "its new pods are not available")
 			expect.Equal(t, "pods selected by "+message, len(podsOfCommand(t, message)), 2)
 
@@ -115,7 +109,7 @@ func TestReadinessOfABrokenRollout(t *testing.T) {
 			patch(t, web, func() { web.Spec.ProgressDeadlineSeconds = new(int32(6)) })
 			awaitState(t, web, ready,
 				"Stalled ChildFailed", "its new pods are not available", "deadline", "kubectl describe pods")
-			awaitState(t, web, readyWithPodReason, "Stalled ChildFailed: Pod web-", tc.wantPodReason)
+			awaitState(t, web, readyWithPodReason, "Stalled ChildFailed", "; Pod web-", tc.wantPodReason)
 
 			// If the pods cannot be listed, the Deployment's own failure is still reported.
 			reader.err = errors.New("pods is forbidden")
