@@ -5,6 +5,7 @@ package patterns
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -26,9 +27,10 @@ import (
 
 // +kubebuilder:rbac:groups=patterns.example.com,resources=accounts,verbs=get;list;watch;patch
 // +kubebuilder:rbac:groups=patterns.example.com,resources=accounts/status,verbs=patch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=accounts/finalizers,verbs=update
 // +kubebuilder:rbac:groups=patterns.example.com,resources=instances,verbs=get;list;watch
 // +kubebuilder:rbac:groups=apps,resources=statefulsets,verbs=get;list;watch
-// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 const (
@@ -45,14 +47,15 @@ var (
 	errInstanceDown = errors.New("is suspended or has no ready pod")
 )
 
-// Login is the address of an Instance's server, and its administrator's password.
-type Login struct{ Host, Password string }
+// Login is the address of an Instance's server, and the credentials for it.
+type Login struct{ Host, User, Password string }
 
 // ServerAccount is an account as the server describes it.
 type ServerAccount struct {
 	Name     string
 	Comment  string
 	ReadOnly bool
+	Password string // empty in the result of Find, because no server reveals it
 }
 
 // Server is your client for the servers of all Instances. Its methods return once their change has
@@ -63,6 +66,9 @@ type Server interface {
 	Create(ctx context.Context, login Login, account ServerAccount) error
 	Update(ctx context.Context, login Login, account ServerAccount) error
 	Drop(ctx context.Context, login Login, name string) error
+
+	// Accepts reports whether a login succeeds. A refusal is not an error here.
+	Accepts(ctx context.Context, login Login) (bool, error)
 }
 
 // AccountReconciler shows how to manage something inside a server that the same operator runs.
@@ -122,6 +128,7 @@ func (r *AccountReconciler) sync(ctx context.Context, obj *api.Account) error {
 		CreateWait:  r.Timeout, // names are unique, and a new account shows at once
 		NeedsPerson: accountNeedsPerson,
 		Retain:      obj.Spec.DeletionPolicy != "Delete",
+		Recreate:    true, // a new or restored volume may lack the account, which holds no data
 	}
 
 	cleanUp := func() error {
@@ -138,13 +145,47 @@ func (r *AccountReconciler) sync(ctx context.Context, obj *api.Account) error {
 		return err
 	}
 
-	desired := ServerAccount{Name: obj.Name, Comment: accountComment, ReadOnly: obj.Spec.ReadOnly}
+	password, err := r.applyPassword(ctx, obj)
+	if err != nil {
+		return err
+	}
+	desired := ServerAccount{
+		Name: obj.Name, Comment: accountComment, ReadOnly: obj.Spec.ReadOnly, Password: password,
+	}
 	create := func() error { return r.Server.Create(ctx, login, desired) }
 	found, err := account.Ensure(ctx, r.Client, obj, create)
-	if err != nil || *found == desired {
+	if err != nil {
+		return err
+	}
+
+	accepted, err := r.Server.Accepts(ctx, Login{Host: login.Host, User: obj.Name, Password: password})
+	if err != nil || (accepted && found.ReadOnly == desired.ReadOnly) {
 		return err
 	}
 	return r.Server.Update(ctx, login, desired)
+}
+
+// applyPassword returns the account's password, which it generates and stores before the server
+// learns it. The Secret is Disposable, because the administrator can always set a new password.
+func (r *AccountReconciler) applyPassword(ctx context.Context, obj *api.Account) (string, error) {
+	secret := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name + "-account"},
+		Data:       map[string][]byte{"password": []byte(rand.Text())},
+	}
+	children := keep.Children{
+		FieldOwner: "account-controller",
+		Kinds:      []client.ObjectList{&corev1.SecretList{}},
+	}
+	err := children.Apply(ctx, r.Client, obj, keep.With(secret, keep.Once, keep.Disposable))
+	if err != nil {
+		return "", err
+	}
+
+	if len(secret.Data["password"]) == 0 {
+		return "", keep.Stalled("PasswordMissing",
+			"Secret %s has no password: set one, or delete the Secret to get a new one", secret.Name)
+	}
+	return string(secret.Data["password"]), nil
 }
 
 // login returns the Login of the Account's Instance if its server runs. Otherwise the error is
@@ -193,7 +234,7 @@ func (r *AccountReconciler) readLogin(ctx context.Context, instance *api.Instanc
 		return Login{}, keep.Stalled("PasswordMissing", "restore the password in Secret %s", key.Name)
 	}
 	host := fmt.Sprintf("%s.%s.svc", instance.Name, instance.Namespace)
-	return Login{Host: host, Password: password}, nil
+	return Login{Host: host, User: "admin", Password: password}, nil
 }
 
 // find looks up an account, and refuses one that the operator has not created.

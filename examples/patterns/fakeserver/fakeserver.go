@@ -5,6 +5,7 @@ package fakeserver
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ import (
 // annotationPrefix is followed by an account's name in an annotation of the PVC.
 const annotationPrefix = "accounts.example.com/"
 
+var errWrongPassword = keep.Stalled("Refused", "wrong password")
+
 // Server implements patterns.Server. Like a real server, it answers only while the Instance's pod
 // is ready, and accepts only the Instance's password. It keeps the accounts in annotations of the
 // PVC, so that they are retained, restored and deleted with it.
@@ -29,7 +32,7 @@ type Server struct {
 	Cluster client.Client
 }
 
-// Stored returns an account on a PVC, or nil. It works without a pod.
+// Stored returns an account on a PVC, or nil. Its Password is a hash. It works without a pod.
 func Stored(pvc *corev1.PersistentVolumeClaim, name string) (*patterns.ServerAccount, error) {
 	text, exists := pvc.Annotations[annotationPrefix+name]
 	if !exists {
@@ -47,6 +50,7 @@ func Stored(pvc *corev1.PersistentVolumeClaim, name string) (*patterns.ServerAcc
 func (s Server) Store(
 	ctx context.Context, pvc *corev1.PersistentVolumeClaim, account patterns.ServerAccount,
 ) error {
+	account.Password = hashOf(account.Password)
 	text, err := json.Marshal(account)
 	if err != nil {
 		return err
@@ -65,7 +69,22 @@ func (s Server) Find(
 	if err != nil {
 		return nil, err
 	}
-	return Stored(pvc, name)
+
+	account, err := Stored(pvc, name)
+	if account != nil {
+		account.Password = ""
+	}
+	return account, err
+}
+
+// Accepts reports whether an account exists and has the login's password.
+func (s Server) Accepts(ctx context.Context, login patterns.Login) (bool, error) {
+	pvc, err := s.volume(ctx, login.Host)
+	if err != nil {
+		return false, err
+	}
+	account, err := Stored(pvc, login.User)
+	return account != nil && account.Password == hashOf(login.Password), err
 }
 
 // Create adds an account, unless its name is taken.
@@ -108,25 +127,38 @@ func (s Server) Drop(ctx context.Context, login patterns.Login, name string) err
 	return s.Cluster.Patch(ctx, pvc, patch)
 }
 
-// connect finds the Instance by the login's host, and returns its PVC if its server would answer.
+// connect is like volume, but also requires the administrator's password.
 func (s Server) connect(
 	ctx context.Context, login patterns.Login,
 ) (*corev1.PersistentVolumeClaim, error) {
-	name, namespace, _ := strings.Cut(strings.TrimSuffix(login.Host, ".svc"), ".")
-	get := func(suffix string, obj client.Object) error {
-		return s.Cluster.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name + suffix}, obj)
-	}
-
-	var pod corev1.Pod
-	if get("-0", &pod) != nil || keep.Ready(&pod) != nil {
-		return nil, errors.New("connection refused")
+	pvc, err := s.volume(ctx, login.Host)
+	if err != nil {
+		return nil, err
 	}
 
 	var secret corev1.Secret
-	if get("-password", &secret) != nil || login.Password != string(secret.Data["password"]) {
-		return nil, keep.Stalled("Refused", "wrong password")
+	err = s.Cluster.Get(ctx, childOf(login.Host, "-password"), &secret)
+	if err != nil || login.Password != string(secret.Data["password"]) {
+		return nil, errWrongPassword
+	}
+	return pvc, nil
+}
+
+// volume returns the PVC of the Instance with this host name, if its server would answer.
+func (s Server) volume(ctx context.Context, host string) (*corev1.PersistentVolumeClaim, error) {
+	var pod corev1.Pod
+	if s.Cluster.Get(ctx, childOf(host, "-0"), &pod) != nil || keep.Ready(&pod) != nil {
+		return nil, errors.New("connection refused")
 	}
 
 	var pvc corev1.PersistentVolumeClaim
-	return &pvc, get("-data", &pvc)
+	return &pvc, s.Cluster.Get(ctx, childOf(host, "-data"), &pvc)
 }
+
+// childOf returns the key of a child of the Instance with a host name such as db.shop.svc.
+func childOf(host, suffix string) client.ObjectKey {
+	name, namespace, _ := strings.Cut(strings.TrimSuffix(host, ".svc"), ".")
+	return client.ObjectKey{Namespace: namespace, Name: name + suffix}
+}
+
+func hashOf(password string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(password))) }

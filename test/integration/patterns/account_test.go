@@ -5,7 +5,9 @@ package patterns_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +44,7 @@ func newAccount(namespace, name string) *api.Account {
 }
 
 // instanceAndAccountControllers returns a function that adds both controllers to a manager.
-func instanceAndAccountControllers(timeout time.Duration) func(ctrl.Manager) error {
+func instanceAndAccountControllers(server patterns.Server, timeout time.Duration) func(ctrl.Manager) error {
 	return func(mgr ctrl.Manager) error {
 		instances := &patterns.InstanceReconciler{Client: mgr.GetClient()}
 		if err := instances.SetupWithManager(mgr); err != nil {
@@ -50,7 +52,7 @@ func instanceAndAccountControllers(timeout time.Duration) func(ctrl.Manager) err
 		}
 		accounts := &patterns.AccountReconciler{
 			Client:  mgr.GetClient(),
-			Server:  fakeserver.Server{Cluster: live},
+			Server:  server,
 			Timeout: timeout,
 		}
 		return accounts.SetupWithManager(mgr)
@@ -65,8 +67,20 @@ type insideFixture struct {
 	account   *api.Account
 }
 
+// serveFakeServer returns a client that reaches the fake over the network, as the operator's own
+// process does in a project's tests.
+func serveFakeServer(t *testing.T) patterns.Server {
+	fake := httptest.NewServer(fakeserver.Server{Cluster: live})
+	t.Cleanup(fake.Close)
+	return patterns.NewServerClient(fake.Listener.Addr().String())
+}
+
 // newInsideFixture returns once the account exists.
 func newInsideFixture(t *testing.T) *insideFixture {
+	return newInsideFixtureWithTimeout(t, harness.Timeout)
+}
+
+func newInsideFixtureWithTimeout(t *testing.T, timeout time.Duration) *insideFixture {
 	ns := createNamespace(t)
 	f := &insideFixture{
 		T:         t,
@@ -74,7 +88,7 @@ func newInsideFixture(t *testing.T) *insideFixture {
 		instance:  newInstance(ns),
 		account:   newAccount(ns, "shop"),
 	}
-	startManager(t.Context(), t, optionsFor(ns), nil, instanceAndAccountControllers(harness.Timeout))
+	startManager(t.Context(), t, optionsFor(ns), nil, instanceAndAccountControllers(serveFakeServer(t), timeout))
 	create(t, f.instance, f.account)
 	f.awaitReason(f.account, "Reconciled")
 	f.expectOnVolume("shop", true)
@@ -310,6 +324,7 @@ func TestAccountOfSomebodyElseIsLeftAlone(t *testing.T) {
 	f := newInsideFixture(t)
 	admin := patterns.ServerAccount{Name: "admin"}
 	harness.Must(t, fakeserver.Server{Cluster: live}.Store(t.Context(), f.pvc(), admin))
+	before := f.stored("admin")
 	rival := newAccount(f.namespace.Name, "admin")
 	rival.Spec.ReadOnly = true
 
@@ -318,7 +333,7 @@ func TestAccountOfSomebodyElseIsLeftAlone(t *testing.T) {
 	f.delete(rival)
 	f.awaitGone(rival)
 
-	expect.Equal(t, "the account", f.stored("admin"), &admin)
+	expect.Equal(t, "the account", f.stored("admin"), before)
 }
 
 // An Instance that is created again on its retained volume has its accounts, and they get the
@@ -338,6 +353,66 @@ func TestAccountOutlivesItsInstance(t *testing.T) {
 	expect.Equal(t, "readOnly", f.stored("shop").ReadOnly, true)
 }
 
+// password returns the Secret of the Account.
+func (f *insideFixture) password() *corev1.Secret {
+	return &corev1.Secret{ObjectMeta: objectMeta(f.namespace.Name, "shop-account")}
+}
+
+// awaitLogin waits until the server accepts the password in the Account's Secret, and returns that
+// password. It must differ from outdated.
+func (f *insideFixture) awaitLogin(outdated string) string {
+	f.Helper()
+	login := patterns.Login{Host: "db." + f.namespace.Name + ".svc", User: "shop"}
+	harness.Eventually(f, "the server accepts the Secret's password", func() error {
+		secret := f.password()
+		if err := reload(f.T, secret); err != nil {
+			return err
+		}
+		login.Password = string(secret.Data["password"])
+		accepted, err := fakeserver.Server{Cluster: live}.Accepts(f.Context(), login)
+		return errors.Join(err, checkEqual(accepted && login.Password != outdated, true))
+	})
+	return login.Password
+}
+
+// The server follows the Account's Secret, whether a user edits it or deletes it.
+func TestAccountHasThePasswordOfItsSecret(t *testing.T) {
+	t.Parallel()
+	f := newInsideFixture(t)
+	generated := f.awaitLogin("")
+
+	mergePatch(t, f.password(), `{"stringData":{"password":"chosen"}}`)
+	expect.Equal(t, "the password after an edit", f.awaitLogin(generated), "chosen")
+
+	mergePatch(t, f.password(), `{"data":null}`)
+	f.awaitReason(f.account, "PasswordMissing")
+
+	f.delete(f.password())
+	f.awaitLogin("chosen")
+	f.awaitReason(f.account, "Reconciled")
+}
+
+// If the Instance gets an empty volume, its accounts come back with their old passwords.
+func TestAccountIsRecreatedOnANewVolume(t *testing.T) {
+	t.Parallel()
+	f := newInsideFixtureWithTimeout(t, 3*time.Second)
+	password := f.awaitLogin("")
+
+	f.suspend()
+	lost := f.pvc()
+	f.delete(lost)
+	f.awaitGone(lost)
+	create(t, &corev1.PersistentVolumeClaim{
+		ObjectMeta: objectMeta(lost.Namespace, lost.Name),
+		Spec:       corev1.PersistentVolumeClaimSpec{AccessModes: lost.Spec.AccessModes, Resources: lost.Spec.Resources},
+	})
+	f.expectOnVolume("shop", false)
+	mergePatch(t, f.instance, `{"spec":{"suspend":false}}`)
+
+	expect.Equal(t, "the password on the new volume", f.awaitLogin(""), password)
+	f.awaitReason(f.account, "Reconciled")
+}
+
 // Of two Accounts, the one that is deleted leaves nothing on the volume, and the other one stays.
 func testAccountWithFaults(t *testing.T) {
 	if testing.Short() {
@@ -346,7 +421,7 @@ func testAccountWithFaults(t *testing.T) {
 	kept, dropped := newAccount("default", "kept"), newAccount("default", "dropped")
 
 	explore(t, fault.Scenario{
-		Setup: instanceAndAccountControllers(3 * time.Second),
+		Setup: instanceAndAccountControllers(fakeserver.Server{Cluster: live}, 3*time.Second),
 		Steps: []fault.Step{
 			fault.Create(newInstance("default")),
 			fault.Create(kept),
