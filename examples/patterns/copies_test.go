@@ -25,6 +25,7 @@ func TestCopiesAreEqualAndShareNothing(t *testing.T) {
 		&api.RouteList{},
 		&api.TokenList{},
 		&api.RemoteAppList{},
+		&api.BrokerList{},
 	} {
 		// The same seed gives both objects the same random values, in every field.
 		twin := original.DeepCopyObject()

@@ -13,6 +13,8 @@
 //     cached.
 //   - remote.go manages children in another cluster, using the clients in spokes.go.
 //   - account.go manages something inside a server that the operator runs, here with instance.go.
+//     accountclient.go talks to that server.
+//   - broker.go runs several members on volumes of their own, and brokerchildren.go builds them.
 //
 // The tests are in test/integration/patterns.
 package patterns

@@ -155,6 +155,88 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: brokers.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Broker
+    listKind: BrokerList
+    plural: brokers
+    singular: broker
+  scope: Namespaced
+  versions:
+    - additionalPrinterColumns:
+        - jsonPath: .status.members
+          name: Members
+          type: integer
+        - jsonPath: .status.conditions[?(@.type=="Ready")].status
+          name: Ready
+          type: string
+        - jsonPath: .status.conditions[?(@.type=="Ready")].message
+          name: Status
+          type: string
+      name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                config:
+                  type: string
+                image:
+                  minLength: 1
+                  type: string
+                members:
+                  format: int32
+                  maximum: 100
+                  minimum: 1
+                  type: integer
+                storage:
+                  pattern: ^[1-9][0-9]{0,5}(Mi|Gi|Ti)$
+                  type: string
+                storageClass:
+                  type: string
+              required:
+                - image
+                - members
+                - storage
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                members:
+                  format: int32
+                  type: integer
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: the name must start with a letter, and have no dot and at most 52 characters
+              rule: self.metadata.name.matches('^[a-z][-a-z0-9]{0,51}$')
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: instances.patterns.example.com
 spec:
   group: patterns.example.com

@@ -25,6 +25,7 @@ func AddToScheme(scheme *runtime.Scheme) error {
 		&RemoteApp{}, &RemoteAppList{},
 		&Instance{}, &InstanceList{},
 		&Account{}, &AccountList{},
+		&Broker{}, &BrokerList{},
 	)
 	metav1.AddToGroupVersion(scheme, GroupVersion)
 	return nil
@@ -92,4 +93,12 @@ type AccountList struct {
 	metav1.TypeMeta `json:",inline"`
 	metav1.ListMeta `json:"metadata,omitzero"`
 	Items           []Account `json:"items"`
+}
+
+// BrokerList is a list of Brokers.
+// +kubebuilder:object:root=true
+type BrokerList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitzero"`
+	Items           []Broker `json:"items"`
 }

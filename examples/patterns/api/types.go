@@ -4,6 +4,7 @@
 package api
 
 import (
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -340,4 +341,57 @@ type AccountSpec struct {
 type AccountStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// Broker runs a message broker whose data is spread over several members. Its name is limited,
+// because it is that of a Service and part of a label of the StatefulSet's pods.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][-a-z0-9]{0,51}$')",message="the name must start with a letter, and have no dot and at most 52 characters"
+// +kubebuilder:printcolumn:name=Members,type=integer,JSONPath=`.status.members`
+// +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
+// +kubebuilder:printcolumn:name=Status,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
+type Broker struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+
+	Spec BrokerSpec `json:"spec"`
+
+	// +kubebuilder:default={observedGeneration:-1}
+	Status BrokerStatus `json:"status,omitzero"`
+}
+
+// BrokerSpec specifies the members.
+type BrokerSpec struct {
+	// Image is the broker's container image.
+	// +kubebuilder:validation:MinLength=1
+	Image string `json:"image"`
+
+	// Members is the number of pods. If you lower it, the last members hand their data to the others
+	// before they stop.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=100
+	Members int32 `json:"members"`
+
+	// Storage is the size of each member's volume. It can be increased if the storage class allows
+	// volume expansion.
+	// +kubebuilder:validation:Schemaless
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:Pattern=`^[1-9][0-9]{0,5}(Mi|Gi|Ti)$`
+	Storage resource.Quantity `json:"storage"`
+
+	// StorageClass is the class of the volumes. It defaults to the cluster's default class.
+	StorageClass *string `json:"storageClass,omitempty"`
+
+	// Config is the content of broker.conf. Changing it restarts the members one at a time.
+	Config string `json:"config,omitempty"`
+}
+
+// BrokerStatus reports whether all members are ready.
+type BrokerStatus struct {
+	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
+	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+
+	// Members is the size of the StatefulSet. It exceeds spec.members while members are drained.
+	Members int32 `json:"members,omitempty"`
 }

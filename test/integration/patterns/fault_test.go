@@ -36,6 +36,8 @@ func TestFaults(t *testing.T) {
 	t.Run("backup", testBackupWithFaults)
 	t.Run("restart", testRestartWithFaults)
 	t.Run("account", testAccountWithFaults)
+	t.Run("broker", func(t *testing.T) { testBrokerWithFaults(t, false) })
+	t.Run("broker-claims", func(t *testing.T) { testBrokerWithFaults(t, true) })
 }
 
 // A Backup records the run of the next midnight, and does not repeat it if its Job is deleted.

@@ -53,6 +53,10 @@ var (
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(logr.Discard())
+
+	// The gate is off by default before Kubernetes 1.37, and hides unsafe rollouts while it is on.
+	env.ControlPlane.GetAPIServer().Configure().Set("feature-gates", "MaxUnavailableStatefulSet=false")
+
 	os.Exit(harness.Run(m, env, func(admin *rest.Config) (err error) {
 		if err := api.AddToScheme(scheme); err != nil {
 			return err

@@ -21,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/patterns"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
 	"github.com/wherry-dev/wherry/examples/patterns/fakeserver"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -39,6 +40,7 @@ const sharedSecretMetadata = `namespace: $namespace-from, labels: {patterns.exam
 // In manifests, $name is the object's name, and $marker a secret value that must not leak.
 var patternRows = []row{
 	scheduleRow, rotationRow, workflowRow, agentRow, gatewayRow, copierRow, remoteRow, insideRow,
+	membersRow,
 }
 
 // A Backup runs a Job every midnight, and records the last run that has succeeded.
@@ -250,7 +252,10 @@ var insideRow = row{
 
 	prerequisites:  []string{`{kind: Instance, metadata: {name: db}, spec: {image: example.com/db}}`},
 	objectFromPage: "docs/inside.md",
-	children: []child{ // of the Instance
+	children: []child{
+		{kind: "Secret", prefix: "$name-account"},
+
+		// These belong to the Instance.
 		{kind: "PersistentVolumeClaim", prefix: "db-data", isRetained: true},
 		{kind: "Secret", prefix: "db-password", isRetained: true},
 	},
@@ -261,6 +266,31 @@ var insideRow = row{
 		`{kind: Account, metadata: {name: bad-instance}, spec: {instance: missing}}`,
 	},
 	insteadOfUsual: testsBySituation{edit: expectEditsUndone("Account", "one", `{"status":null}`)},
+}
+
+// A Broker runs several members. Its application moves data at once here.
+var membersRow = row{
+	name:    "members",
+	sources: []string{"examples/patterns/broker.go"},
+	setUp: func(_ *fixture, mgr ctrl.Manager) error {
+		rebalance := func(_ context.Context, broker *api.Broker) (int32, error) { return broker.Spec.Members, nil }
+		r := &patterns.BrokerReconciler{Client: mgr.GetClient(), Rebalance: rebalance}
+		return r.SetupWithManager(mgr)
+	},
+
+	objectFromPage: "docs/members.md",
+	children: []child{
+		{kind: "Secret", prefix: "$name-password", isRetained: true, keepsEdits: true},
+		{kind: "PersistentVolumeClaim", prefix: "data-$name", isRetained: true, keepsEdits: true},
+		{kind: "ConfigMap", prefix: "$name-config"},
+		{kind: "Service", prefix: "$name"},
+		{kind: "StatefulSet", prefix: "$name"},
+	},
+
+	malformed: []string{
+		`{kind: Broker, metadata: {name: bad-class}, spec: {image: broker, members: 3, storage: 1Gi, storageClass: missing}}`,
+		`{kind: Broker, metadata: {name: bad-image}, spec: {image: Not An Image, members: 3, storage: 1Gi}}`,
+	},
 }
 
 // checkHasAccount checks whether an account is on the Instance's PVC. A missing PVC has none.

@@ -1,0 +1,331 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/fault"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+// TestBroker checks what docs/members.md says. TestMain turns the gate MaxUnavailableStatefulSet off.
+func TestBroker(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]func(*testing.T){
+		"rollout":              testBrokerRollsOneMemberAtATime,
+		"parallel policy":      testParallelPolicyStopsAHealthyMember,
+		"eviction":             testBrokerAllowsOneEviction,
+		"broken image":         testBrokerNamesABrokenImage,
+		"drain":                testBrokerDrainsBeforeItShrinks,
+		"drain without answer": testBrokerKeepsItsSizeWithoutAnAnswer,
+		"drain and growth":     testBrokerDrainSurvivesAReplacement,
+		"broken new member":    testBrokerDropsAMemberThatNeverStarted,
+		"refused growth":       testRefusedGrowthHoldsBackRollouts,
+		"lost claim":           testBrokerMemberIsReseeded,
+		"deleting policies":    testDeletingPoliciesOfAStatefulSet,
+		"settled":              testSettledBrokerReadsNoPodOrClaim,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
+}
+
+// A new configuration stops no member while another is down, and the old one stays until then.
+func testBrokerRollsOneMemberAtATime(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	before, revision := f.pods(), f.statefulSet().Status.UpdateRevision
+	history := watchPods(t, f.namespace)
+	f.setReady(0, false)
+	f.awaitStatus("ChildNotReady", "Pod queue-0 is not ready")
+
+	f.change(`{"config":"new"}`)
+	f.awaitObserved(func(set *appsv1.StatefulSet) bool { return set.Status.UpdateRevision != revision })
+	expect.Equal(t, "the pods while one is down", f.pods(), before)
+	expect.Equal(t, "the configurations during the rollout", f.configs(), []string{"", "new"})
+
+	f.setReady(0, true)
+	f.awaitMembers(3)
+	expect.Equal(t, "the configurations after the rollout", f.configs(), []string{"new"})
+	harness.Eventually(t, "each pod was replaced once, and never two at a time", func() error {
+		return history.check(f.statefulSet(), podCounts{created: 6, ready: 3})
+	})
+}
+
+// This is why the pattern avoids Parallel. It also shows that the gate is off, without which the test
+// above would pass with either policy.
+func testParallelPolicyStopsAHealthyMember(t *testing.T) {
+	f := newStatefulSetFixture(t, func(set *appsv1.StatefulSet) {
+		set.Spec.PodManagementPolicy = appsv1.ParallelPodManagement
+	})
+	healthy := f.pods()["queue-2"]
+	f.setReady(0, false)
+	f.awaitObserved(func(set *appsv1.StatefulSet) bool { return set.Status.ReadyReplicas == 2 })
+
+	mergePatch(t, f.statefulSet(), `{"spec":{"template":{"metadata":{"annotations":{"config":"new"}}}}}`)
+
+	harness.Within(t, harness.Timeout, "a healthy member stops", func() bool { return f.pods()["queue-2"] != healthy })
+}
+
+// newStatefulSetFixture returns a fixture with a ready, edited copy of a Broker's StatefulSet, which no
+// operator manages.
+func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSet)) *brokerFixture {
+	f := &brokerFixture{T: t, namespace: createNamespace(t)}
+	set := &appsv1.StatefulSet{
+		ObjectMeta: objectMeta(f.namespace, "queue"),
+		Spec:       newBrokerFixture(t, false).statefulSet().Spec,
+	}
+	set.Spec.Template.Spec = podSpec() // needs no Secret and no ConfigMap
+	edit(set)
+	create(t, set)
+	f.awaitObserved(func(set *appsv1.StatefulSet) bool { return set.Status.ReadyReplicas == 3 })
+	return f
+}
+
+// With Delete policies, a pause deletes every PVC, and a replaced StatefulSet misses a former member's.
+func testDeletingPoliciesOfAStatefulSet(t *testing.T) {
+	f := newStatefulSetFixture(t, func(set *appsv1.StatefulSet) {
+		set.Spec.PersistentVolumeClaimRetentionPolicy.WhenScaled = "Delete"
+	})
+	mergePatch(t, f.statefulSet(), `{"spec":{"replicas":0}}`)
+	harness.Eventually(t, "a pause deletes all PVCs", func() error { return checkEqual(len(f.claims()), 0) })
+
+	f = newStatefulSetFixture(t, func(set *appsv1.StatefulSet) {
+		set.Spec.PersistentVolumeClaimRetentionPolicy.WhenDeleted = "Delete"
+	})
+	mergePatch(t, f.statefulSet(), `{"spec":{"replicas":2}}`)
+	f.awaitObserved(func(set *appsv1.StatefulSet) bool { return set.Status.Replicas == 2 })
+
+	// These are the requests of keep.Replace.
+	old := f.statefulSet()
+	harness.Must(t, live.Delete(t.Context(), old, client.PropagationPolicy(metav1.DeletePropagationOrphan)))
+	harness.Within(t, harness.Timeout, "the old StatefulSet is gone", func() bool { return apierrors.IsNotFound(reload(t, old)) })
+	create(t, &appsv1.StatefulSet{ObjectMeta: objectMeta(f.namespace, "queue"), Spec: old.Spec})
+	harness.Within(t, harness.Timeout, "the members' PVCs are owned again", func() bool {
+		first, second := f.claim(0), f.claim(1)
+		harness.Must(t, reload(t, first), reload(t, second))
+		return len(first.OwnerReferences) > 0 && len(second.OwnerReferences) > 0
+	})
+
+	f.delete(f.statefulSet())
+	harness.Eventually(t, "only the former member's PVC is left", func() error { return checkEqual(len(f.claims()), 1) })
+	former := f.claim(2)
+	harness.Must(t, reload(t, former))
+	expect.Equal(t, "the owners of that PVC", len(former.OwnerReferences), 0)
+}
+
+// While one member is down, the PodDisruptionBudget protects the others, and the Service still lists it.
+func testBrokerAllowsOneEviction(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	awaitAllowed := func(want int32) {
+		budget := &policyv1.PodDisruptionBudget{ObjectMeta: objectMeta(f.namespace, "queue")}
+		harness.Eventually(t, "the allowed disruptions", func() error {
+			return errors.Join(reload(t, budget), checkEqual(budget.Status.DisruptionsAllowed, want))
+		})
+	}
+	awaitAllowed(1)
+
+	f.setReady(0, false)
+	awaitAllowed(0)
+
+	var endpoints discoveryv1.EndpointSliceList
+	harness.Eventually(t, "all members can be reached", func() error {
+		harness.Must(t, live.List(t.Context(), &endpoints, client.InNamespace(f.namespace)))
+		var hosts []string
+		for _, slice := range endpoints.Items {
+			for _, endpoint := range slice.Endpoints {
+				if *endpoint.Conditions.Ready {
+					hosts = append(hosts, *endpoint.Hostname)
+				}
+			}
+		}
+		slices.Sort(hosts)
+		return checkStrings(hosts, []string{"queue-0", "queue-1", "queue-2"})
+	})
+}
+
+// A bad image stops only one member. The status says why, and what to do after correcting it.
+func testBrokerNamesABrokenImage(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	before := f.pods()
+
+	f.change(`{"image":"Not An Image"}`)
+	f.awaitStatus("ChildNotReady", "Pod queue-2 is not ready", "InvalidImageName")
+
+	f.change(`{"image":"example.com/broker:1"}`)
+	f.awaitStatus("ChildNotReady", "delete such a pod")
+	f.delete(f.pod(2))
+	f.awaitMembers(3)
+	expect.Equal(t, "the second member's pod", f.pods()["queue-1"], before["queue-1"])
+}
+
+// A member stops only once it is empty. Its PVC stays, and it gets that PVC back when it returns.
+func testBrokerDrainsBeforeItShrinks(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	pods, claims := f.pods(), f.claims()
+	f.app.isStuck.Store(true)
+
+	f.change(`{"members":2}`)
+	f.awaitStatus("Draining", "member 2")
+	f.reconcileAgain()
+	expect.Equal(t, "the pods during the drain", f.pods(), pods)
+
+	f.app.isStuck.Store(false) // no event announces this
+	f.awaitMembers(2)
+	expect.Equal(t, "the PVCs after the drain", f.claims(), claims)
+
+	f.change(`{"members":3}`)
+	f.awaitMembers(3)
+	expect.Equal(t, "the PVCs after the member's return", f.claims(), claims)
+}
+
+// An application that doesn't answer keeps all its members, but still gets a new image.
+func testBrokerKeepsItsSizeWithoutAnAnswer(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	f.app.isDown.Store(true)
+
+	f.change(`{"members":1,"image":"example.com/broker:2"}`)
+
+	f.awaitStatus("Retrying", "there is no quorum")
+	set := f.statefulSet()
+	expect.Equal(t, "the ready members", set.Status.ReadyReplicas, 3)
+	expect.Equal(t, "the image", set.Spec.Template.Spec.Containers[0].Image, "example.com/broker:2")
+}
+
+// Growing the volumes replaces the StatefulSet. That restarts no pod, and cuts no drain short.
+func testBrokerDrainSurvivesAReplacement(t *testing.T) {
+	for _, reportLostClaims := range []bool{false, true} {
+		f := newBrokerFixture(t, reportLostClaims)
+		pods, claims := f.pods(), f.claims()
+		f.app.isStuck.Store(true)
+
+		f.change(`{"members":2,"storage":"2Gi"}`)
+
+		f.awaitStatus("Draining")
+		harness.Must(t, checkClaimSizes(t.Context(), live, f.namespace, "2Gi"), f.app.check(3))
+		expect.Equal(t, "the pods", f.pods(), pods)
+		expect.Equal(t, "the PVCs", f.claims(), claims)
+	}
+}
+
+// Scaling up can be undone even if the new member cannot start.
+func testBrokerDropsAMemberThatNeverStarted(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	unbound := f.claim(3)
+	unbound.Spec = f.statefulSet().Spec.VolumeClaimTemplates[0].Spec
+	unbound.Spec.StorageClassName = new("missing")
+	create(t, unbound)
+	f.change(`{"members":4}`)
+	f.awaitStatus("ChildNotReady", "Pod queue-3 is not ready")
+
+	f.change(`{"members":3}`)
+
+	f.awaitMembers(3)
+}
+
+// While the storage class refuses the new size, the StatefulSet gets no other change either.
+func testRefusedGrowthHoldsBackRollouts(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	image := func() string { return f.statefulSet().Spec.Template.Spec.Containers[0].Image }
+	mergePatch(t, newStorageClass(f.namespace), `{"allowVolumeExpansion":false}`)
+	harness.Within(t, harness.Timeout, "the server refuses an expansion", func() bool {
+		grow := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"resources":{"requests":{"storage":"2Gi"}}}}`))
+		return apierrors.IsForbidden(live.Patch(t.Context(), f.claim(0), grow, client.DryRunAll))
+	})
+
+	f.change(`{"storage":"2Gi","image":"example.com/broker:2"}`)
+	f.awaitStatus("Refused", "data-queue-0")
+	expect.Equal(t, "the image while the growth is refused", image(), "example.com/broker:1")
+
+	f.change(`{"storage":"1Gi"}`)
+	f.awaitMembers(3)
+	expect.Equal(t, "the image after the growth is undone", image(), "example.com/broker:2")
+}
+
+// loseClaim deletes a member's PVC and its pod, and returns once Kubernetes has made an empty PVC.
+func (f *brokerFixture) loseClaim(ordinal int) {
+	f.Helper()
+	claim := f.claim(ordinal)
+	lost := f.claims()[claim.Name]
+	f.delete(claim, f.pod(ordinal))
+
+	harness.Within(f, harness.Timeout, "the member has a new PVC", func() bool {
+		uid, exists := f.claims()[claim.Name]
+		return exists && uid != lost
+	})
+}
+
+// By default, a member that has lost its PVC starts again on an empty one.
+func testBrokerMemberIsReseeded(t *testing.T) {
+	f := newBrokerFixture(t, false)
+
+	f.loseClaim(1)
+
+	f.change(`{"config":"new"}`)
+	f.awaitMembers(3)
+}
+
+func testSettledBrokerReadsNoPodOrClaim(t *testing.T) {
+	for _, reportLostClaims := range []bool{false, true} {
+		f := newBrokerFixture(t, reportLostClaims)
+		f.reconcileAgain()
+		before := f.requests.Load()
+
+		f.reconcileAgain()
+
+		expect.Equal(t, fmt.Sprint("new requests with ReportLostClaims=", reportLostClaims), f.requests.Load()-before, 0)
+	}
+}
+
+// No fault stalls the first creation, stops a member that holds data, or loses a PVC or the password.
+func testBrokerWithFaults(t *testing.T, reportLostClaims bool) {
+	if testing.Short() {
+		t.Skip("it takes about a minute, because each step restarts pods: make test-long runs it")
+	}
+	broker, app := newBroker("default"), &fakeBroker{}
+	isReady := func(ctx context.Context, c client.Client) error {
+		var stored api.Broker
+		err := c.Get(ctx, client.ObjectKeyFromObject(broker), &stored)
+		if err == nil && !meta.IsStatusConditionTrue(stored.Status.Conditions, "Ready") {
+			return fmt.Errorf("the Broker is not ready: %+v", stored.Status.Conditions)
+		}
+		return err
+	}
+
+	explore(t, fault.Scenario{
+		Setup: app.controller(reportLostClaims),
+		Reset: app.reset,
+		Steps: []fault.Step{
+			func(ctx context.Context, c client.Client) error {
+				return errors.Join(c.Create(ctx, newStorageClass("default")), c.Create(ctx, broker.DeepCopy()))
+			},
+			fault.Patch(broker, `{"spec":{"members":1,"storage":"2Gi","config":"new"}}`),
+			func(ctx context.Context, c client.Client) error {
+				return errors.Join(isReady(ctx, c), c.Delete(ctx, broker.DeepCopy()))
+			},
+		},
+		Check: func(ctx context.Context, c client.Client) error {
+			password := client.ObjectKey{Namespace: "default", Name: "queue-password"}
+			return errors.Join(app.check(1), checkClaimSizes(ctx, c, "default", "2Gi"), c.Get(ctx, password, &corev1.Secret{}))
+		},
+	})
+}
