@@ -129,6 +129,10 @@ func (r *AccountReconciler) sync(ctx context.Context, obj *api.Account) error {
 		NeedsPerson: accountNeedsPerson,
 		Retain:      obj.Spec.DeletionPolicy != "Delete",
 		Recreate:    true, // a new or restored volume may lack the account, which holds no data
+
+		// Find looks only in the Instance's server, which no other cluster can reach.
+		NoPlace:   true,
+		NoCluster: true,
 	}
 
 	cleanUp := func() error {
