@@ -42,6 +42,7 @@ func hubOf(hub, spoke *world) *RemoteAppReconciler {
 		Client:  hub,
 		Poll:    time.Minute,
 		Timeout: time.Second,
+		HubID:   keep.ClusterID{Override: "hub"},
 		spokes:  newSpokeClients(hub.Scheme()),
 	}
 	r.spokes.bySecret.Add(client.ObjectKeyFromObject(kubeconfig()), spokeClient{client: spoke})

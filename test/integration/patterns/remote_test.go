@@ -4,8 +4,10 @@
 package patterns_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -46,6 +49,8 @@ func TestChildrenInAnotherCluster(t *testing.T) {
 		"new credentials":                                  newCredentials,
 		"a spoke that hangs":                               hangingSpoke,
 		"restore of the hub":                               restoredHub,
+		"a second hub":                                     secondHub,
+		"an anchor without a hub is claimed":               unmarkedAnchor,
 		"deletion waits for the spoke":                     deletionWaits,
 		"somebody else's ConfigMap stays":                  foreignAnchor,
 	} {
@@ -77,7 +82,7 @@ func newRemoteFixture(t *testing.T, spoke client.Client, proxy *spokeProxy) *rem
 	for _, obj := range []client.Object{
 		&corev1.Namespace{ObjectMeta: objectMeta("", ns)},
 		&rbacv1.Role{ObjectMeta: objectMeta(ns, "hub"), Rules: []rbacv1.PolicyRule{ // as in docs/other-clusters.md
-			{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "create", "delete"}},
+			{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "create", "patch", "delete"}},
 			{APIGroups: []string{""}, Resources: []string{"configmaps/finalizers"}, Verbs: []string{"update"}},
 			{
 				APIGroups: []string{"apps"},
@@ -234,6 +239,50 @@ func restoredHub(t *testing.T, r *remoteFixture) {
 
 	harness.Must(t, live.Delete(t.Context(), r.app))
 	awaitGone(t, r.spoke, r.child)
+}
+
+const hubAnnotation = "patterns.example.com/hub"
+
+// The operator takes itself for a second hub once the anchor names another one.
+func secondHub(t *testing.T, r *remoteFixture) {
+	stop := r.deploy(t)
+	markAnchor := func(hub string) {
+		patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, hubAnnotation, hub))
+		harness.Must(t, r.spoke.Patch(t.Context(), r.anchor, patch))
+	}
+	stop()
+	markAnchor("production")
+
+	mergePatch(t, r.app, `{"spec":{"image":"example.com/web:2"}}`)
+	stop = startHubOperator(t, r.app.Namespace, harness.Timeout)
+	r.awaitReadyReason(t, "OtherHub")
+	harness.Must(t, r.readFromSpoke(t, r.child))
+	expect.Equal(t, "image", r.child.Spec.Template.Spec.Containers[0].Image, "example.com/web:1")
+
+	command := "kubectl annotate configmap web-anchor -n " + r.app.Namespace + " --overwrite " + hubAnnotation + "="
+	expectReadyMessage(t, r.app, command)
+	_, hub, _ := strings.Cut(meta.FindStatusCondition(r.app.Status.Conditions, "Ready").Message, command)
+	markAnchor(hub)
+	r.awaitReadyReason(t, "Reconciled")
+
+	stop()
+	markAnchor("production")
+	harness.Must(t, live.Delete(t.Context(), r.app))
+	startHubOperator(t, r.app.Namespace, harness.Timeout)
+	awaitGone(t, live, r.app)
+	harness.Must(t, r.readFromSpoke(t, r.anchor))
+	expect.Equal(t, "the anchor is being deleted", r.anchor.DeletionTimestamp != nil, false)
+}
+
+func unmarkedAnchor(t *testing.T, r *remoteFixture) {
+	r.anchor.Labels = map[string]string{"patterns.example.com/anchor-of": "web"}
+	harness.Must(t, r.spoke.Create(t.Context(), r.anchor))
+
+	r.deploy(t)
+
+	kubeSystem := &corev1.Namespace{ObjectMeta: objectMeta("", "kube-system")}
+	harness.Must(t, reload(t, kubeSystem), r.readFromSpoke(t, r.anchor))
+	expect.Equal(t, "hub of the anchor", r.anchor.Annotations[hubAnnotation], string(kubeSystem.UID))
 }
 
 // A deleted RemoteApp stays until the spoke is reachable and its objects there are gone. So does
