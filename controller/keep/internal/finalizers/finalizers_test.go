@@ -131,3 +131,20 @@ func TestMemory(t *testing.T) {
 		expect.Equal(t, "after Forget", usesOf(generation3), unknown)
 	})
 }
+
+// A clean-up runs only with all its objects, and is skipped only if it has nothing to delete.
+func TestEnding(t *testing.T) {
+	for ending, want := range map[Ending]Action{
+		{Exists: true}:               CleanUp,
+		{Exists: true, Needed: true}: CleanUp,
+		{Needed: true}:               Wait,
+		{Exists: true, EarlierLacks: true, Needed: true}: Wait,
+		{}:                                 Skip,
+		{Exists: true, EarlierLacks: true}: Skip,
+	} {
+		expect.Equal(t, fmt.Sprintf("action for %+v", ending), ending.OnFinish(), want)
+
+		ending.CleanedUp = true
+		expect.Equal(t, fmt.Sprintf("action for %+v", ending), ending.OnFinish(), Remove)
+	}
+}
