@@ -74,6 +74,20 @@ func TestPersonMovesAResource(t *testing.T) {
 	})
 }
 
+// The first cluster does not wait for a resource that it has lost to another, however new it is.
+func TestDeletionAfterAMoveDoesNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := newMailOperator(t, nil)
+		old.wantReason("Reconciled")
+		next := old.otherCluster("next")
+		next.runCommandIn(next.wantReason("OtherCluster"))
+		next.wantReason("Reconciled")
+
+		old.startDeletingSite()
+		old.wantDeletionEnds(1)
+	})
+}
+
 func TestResourceWithoutATagIsClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMailOperator(t, nil)
