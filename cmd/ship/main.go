@@ -8,23 +8,24 @@
 //	ship install DIR KUBECTL...
 //	ship deploy [--config-origin=ORIGIN] FILE PROJECT KUBECTL...
 //	ship undeploy FILE PROJECT KUBECTL...
+//	ship uninstall DIR FILE PROJECT KUBECTL...
 //	ship chart
-//	ship check-installer
+//	ship check-installer [FILE]
 //	ship check-dockerfile
 //
 // DIR contains the CRDs, and FILE the rendered manifests. KUBECTL is the command that reaches the
 // cluster, with its flags. ORIGIN is make's $(origin CONFIG), which shows whether the caller has
 // chosen the manifests. Only then may they give all namespaces to an operator that had some.
-// Package deploy describes what the first three commands change, and what they refuse.
+// Package deploy describes what the first four commands change, and what they refuse.
 //
 // chart replaces dist/chart with a Helm chart of dist/install.yaml. It first checks that Helm
 // renders exactly the installer's objects from the new chart, so even text that looks like a Helm
 // template must come out unchanged. If a field differs, the error names it. On any failure, the old
 // chart is kept. Without helm in PATH, the go command compiles it, which takes minutes once.
 //
-// check-installer warns about objects in dist/install.yaml that are too large for a client-side
-// kubectl apply. It fails if the webhooks would get no CA because an overlay sets namePrefix or
-// nameSuffix.
+// check-installer warns about objects in FILE, by default dist/install.yaml, that are too large for
+// a client-side kubectl apply. Like deploy, it fails if an image has white space, or if the webhooks
+// would get no CA because an overlay sets namePrefix or nameSuffix.
 //
 // check-dockerfile fails if the Dockerfile has edits that the image of make image would lack.
 package main
@@ -50,7 +51,8 @@ var errUsage = errors.New(`usage:
   ship install DIR KUBECTL...
   ship deploy [--config-origin=ORIGIN] FILE PROJECT KUBECTL...
   ship undeploy FILE PROJECT KUBECTL...
-  ship chart | check-installer | check-dockerfile`)
+  ship uninstall DIR FILE PROJECT KUBECTL...
+  ship chart | check-installer [FILE] | check-dockerfile`)
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -75,12 +77,16 @@ func run(ctx context.Context, args []string) error {
 		return runDeploy(ctx, args)
 	case command == "undeploy" && len(args) >= 3:
 		return deploy.Undeploy(ctx, optionsOf(args))
+	case command == "uninstall" && len(args) >= 4:
+		return deploy.Uninstall(ctx, args[0], optionsOf(args[1:]))
 	case command == "chart" && len(args) == 0:
 		return chart.Make(ctx, os.Stdout, ".")
 	case command == "check-installer" && len(args) == 0:
-		return chart.CheckInstaller(os.Stderr, ".")
+		return chart.CheckInstaller(os.Stderr, ".", chart.InstallerFile)
+	case command == "check-installer" && len(args) == 1:
+		return chart.CheckInstaller(os.Stderr, ".", args[0])
 	case command == "check-dockerfile" && len(args) == 0:
-		return dockerfile.Check(".", os.Getenv("BASE_IMAGE"))
+		return dockerfile.Check(os.Stderr, ".", os.Getenv("BASE_IMAGE"))
 	}
 	return errUsage
 }
@@ -92,9 +98,14 @@ func runDeploy(ctx context.Context, args []string) error {
 		return errUsage
 	}
 
+	options := optionsOf(flags.Args())
+	if err := chart.CheckDeployable(".", options.File); err != nil {
+		return fmt.Errorf("%w\nNothing was changed", err)
+	}
+
 	// With make -e, the origin is "environment override".
 	isChosen := *origin == "command line" || strings.HasPrefix(*origin, "environment")
-	return deploy.Deploy(ctx, optionsOf(flags.Args()), isChosen)
+	return deploy.Deploy(ctx, options, isChosen)
 }
 
 // optionsOf reads the arguments FILE PROJECT KUBECTL...

@@ -47,6 +47,7 @@ type job struct {
 	release
 	program string // path of the test binary
 	pattern string // as for go test -run
+	kubectl string // the directory of the kubectl to test with, if the suite runs one
 }
 
 // result is the outcome of a job.
@@ -57,14 +58,20 @@ type result struct {
 	err    error
 }
 
-// run runs the suite's short tests, except those that are omitted on the job's release.
+// run runs the suite's tests, except those that are omitted on the job's release.
 func (j job) run(ctx context.Context) result {
 	cmd := exec.CommandContext(ctx, j.program,
-		"-test.v", "-test.short", "-test.timeout=15m", "-test.parallel=12",
-		"-test.run="+j.pattern, "-test.skip="+j.skipPattern())
+		"-test.v", "-test.timeout=15m", "-test.run="+j.pattern, "-test.skip="+j.skipPattern())
 	cmd.Dir = j.dir
 	cmd.Env = append(compiler.WithFewerCollections(os.Environ()), j.environment()...)
 	cmd.WaitDelay = 10 * time.Second // for programs that a test has left running
+	if j.runsTools {
+		// Each of these tests starts a server of its own.
+		cmd.Args = append(cmd.Args, "-test.parallel=4")
+		cmd.Env = append(cmd.Env, "PATH="+j.kubectl+string(os.PathListSeparator)+os.Getenv("PATH"))
+	} else {
+		cmd.Args = append(cmd.Args, "-test.parallel=12", "-test.short")
+	}
 
 	start := time.Now()
 	output, err := cmd.CombinedOutput()

@@ -10,6 +10,9 @@
 // 3.6 or later. From Kubernetes 1.34 on, an etcd that is too old for streaming lists is replaced by
 // one built from source.
 //
+// The tests of integration/ship run in full, with the kubectl in the server's directory or else with
+// that of the server's version from conda-forge.
+//
 // Packages that barely depend on the server's version run only on the oldest one, unless they are
 // named as arguments (./test/... names all of them). plan.go lists these packages and the omitted
 // tests.
@@ -81,7 +84,13 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 			return err
 		}
 		for _, r := range s.runsOn(releases) {
-			jobs = append(jobs, job{suite: s, release: r, program: program, pattern: pattern})
+			j := job{suite: s, release: r, program: program, pattern: pattern}
+			if s.runsTools {
+				if j.kubectl, err = r.provideTools(ctx); err != nil {
+					return err
+				}
+			}
+			jobs = append(jobs, j)
 		}
 	}
 

@@ -20,6 +20,9 @@ type suite struct {
 	// all of them. Both ends of the supported range remain covered, because the suite also runs on the
 	// embedded server, which is the newest version.
 	oldestOnly bool
+	// runsTools says that the tests run kubectl and helm, which makes them too slow for -short. They run
+	// without that flag, and with the kubectl of the server's version.
+	runsTools bool
 }
 
 // name returns the suite's folder relative to the root of the repository.
@@ -54,6 +57,7 @@ const (
 // suites lists the packages that need special settings, slowest first. All other packages in
 // test/integration run in full on every release.
 var suites = []suite{
+	{dir: "integration/ship", runsTools: true},
 	{dir: "bench/stock", omitted: []omission{
 		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamingListsMinor},
 		{name: "TestRestart/WatchList=false", reason: "this feature gate can no longer be turned off", since: 38},

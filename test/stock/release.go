@@ -10,8 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"github.com/wherry-dev/wherry/internal/kubetools"
 	"github.com/wherry-dev/wherry/test/envtest/program"
 )
 
@@ -141,17 +143,51 @@ func install(ctx context.Context, version string) (string, error) {
 		return folder, nil
 	}
 
-	// The check above also fails after Ctrl-C, which must not start an installation.
-	micromamba, err := exec.LookPath("micromamba")
-	if err := errors.Join(err, ctx.Err()); err != nil {
+	return folder, create(ctx, prefix, "kubernetes-server="+version, "etcd=3.4")
+}
+
+// provideTools returns a directory with the kubectl of the release's version, after installing it if
+// necessary. It also installs a missing helm, which the jobs would otherwise do at the same time.
+func (r release) provideTools(ctx context.Context) (folder string, err error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
 		return "", err
 	}
+	version := fmt.Sprintf("1.%d", r.minor)
+	prefix := filepath.Join(cache, "wherry-tools", "kubectl-"+version)
 
-	fmt.Printf("Installing Kubernetes %s and etcd from conda-forge into %s\n", version, prefix)
+	folder = r.folder
+	if !hasKubectl(folder) {
+		folder = filepath.Join(prefix, "bin")
+	}
+	if !hasKubectl(folder) {
+		if err := create(ctx, prefix, "kubernetes-client="+version); err != nil {
+			return "", fmt.Errorf("install kubectl %s: %w: put it into %s", version, err, r.folder)
+		}
+	}
+
+	fmt.Printf("kubectl for Kubernetes %s is in %s\n", version, folder)
+	return folder, kubetools.Helm()
+}
+
+func hasKubectl(folder string) bool {
+	_, err := exec.LookPath(filepath.Join(folder, "kubectl"))
+	return err == nil
+}
+
+// create installs packages from conda-forge into prefix.
+func create(ctx context.Context, prefix string, packages ...string) error {
+	// The caller's check may have failed because of Ctrl-C, which must not start an installation.
+	micromamba, err := exec.LookPath("micromamba")
+	if err := errors.Join(err, ctx.Err()); err != nil {
+		return err
+	}
+
+	fmt.Printf("Installing %s from conda-forge into %s\n", strings.Join(packages, " and "), prefix)
 	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, micromamba, "create", "--yes", "--quiet", "--prefix", prefix,
-		"--override-channels", "--channel", "conda-forge", "kubernetes-server="+version, "etcd=3.4")
+	args := []string{"create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge"}
+	cmd := exec.CommandContext(ctx, micromamba, append(args, packages...)...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	return folder, cmd.Run()
+	return cmd.Run()
 }

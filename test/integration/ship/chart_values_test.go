@@ -143,12 +143,18 @@ func TestUnquotedTagChangesNothing(t *testing.T) {
 	cluster := startSimulatedAKS(t)
 	cluster.install(t, chart)
 
-	for _, step := range []struct{ tag, wantImage, wantErr string }{
-		{tag: "1.10", wantImage: "mesh:v1", wantErr: "Quote it"},
-		{tag: `"1.10"`, wantImage: "mesh:1.10"},
-		{tag: "20260101", wantImage: "mesh:20260101"},
+	inFile := func(tag string) string { return "--values=" + writeValues(t, "manager: {image: {tag: "+tag+"}}") }
+
+	for _, step := range []struct{ name, flag, wantImage, wantErr string }{
+		{name: "1.10", flag: inFile("1.10"), wantImage: "mesh:v1", wantErr: "Quote it"},
+		{name: "1.0", flag: inFile("1.0"), wantImage: "mesh:v1", wantErr: "Quote it"},
+		{name: "2.0", flag: inFile("2.0"), wantImage: "mesh:v1", wantErr: "Quote it"},
+		{name: "0123456", flag: inFile("0123456"), wantImage: "mesh:v1", wantErr: "Quote it"},
+		{name: "in quotes", flag: inFile(`"1.10"`), wantImage: "mesh:1.10"},
+		{name: "from --set", flag: "--set=manager.image.tag=20260101", wantImage: "mesh:20260101"},
+		{name: "from --set, reused", flag: "--reset-then-reuse-values", wantImage: "mesh:20260101"},
 	} {
-		err := cluster.helm(t, "upgrade", chart.dir(), "--values", writeValues(t, "manager: {image: {tag: "+step.tag+"}}"))
+		err := cluster.helm(t, "upgrade", chart.dir(), step.flag)
 		if step.wantErr == "" {
 			harness.Must(t, err)
 		} else {
@@ -157,6 +163,6 @@ func TestUnquotedTagChangesNothing(t *testing.T) {
 
 		var stored appsv1.Deployment
 		harness.Must(t, cluster.client.Get(t.Context(), client.ObjectKey{Namespace: "operator", Name: "manager"}, &stored))
-		expect.Equal(t, "image after the tag "+step.tag, stored.Spec.Template.Spec.Containers[0].Image, step.wantImage)
+		expect.Equal(t, "image after the tag "+step.name, stored.Spec.Template.Spec.Containers[0].Image, step.wantImage)
 	}
 }

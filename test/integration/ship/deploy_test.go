@@ -219,3 +219,57 @@ func TestRenamedRoleChangesNothing(t *testing.T) {
 	wantErrorWith(t, err, "roleRef", "Nothing was changed")
 	expect.Equal(t, "the new role", f.kubectl("get clusterrole renamed --ignore-not-found"), "")
 }
+
+// A webhook configuration that the manifests have lost is deleted, so that writes work again. One
+// of the same name stays if a person made it, or if it calls another operator.
+func TestDroppedWebhooksAreDeleted(t *testing.T) {
+	f := newFixture(t)
+	operator := forAllNamespaces("home")
+	defaulting, validation := webhooks("Mutating", "team-backup-defaulting", "home"), webhooks("Validating", "team-backup-validation", "home")
+	want := func(when, names string) {
+		t.Helper()
+		got := f.kubectl("get mutatingwebhookconfigurations,validatingwebhookconfigurations --output=jsonpath={.items[*].metadata.name}")
+		expect.Equal(t, "configurations "+when, got, names)
+	}
+	f.mustMake("deploy", operator, defaulting, validation)
+
+	f.mustMake("deploy", operator, validation)
+	want("without the last defaulter", "team-backup-validation")
+	f.mustMake("deploy", operator)
+	want("without any webhook", "")
+	harness.Eventually(t, "writes work", func() error {
+		_, err := f.tryKubectl("create quota any --dry-run=server")
+		return err
+	})
+
+	f.mustMake("deploy", operator, validation)
+	f.mustMake("undeploy", operator)
+	want("after make undeploy", "")
+
+	f.send("create", defaulting)
+	f.send("apply --server-side", webhooks("Validating", "team-backup-validation", "elsewhere"))
+	out := f.mustMake("deploy undeploy", operator)
+	want("of others", "team-backup-defaulting team-backup-validation")
+	expect.Contains(t, "output", out, "team-backup-defaulting, but it stays")
+}
+
+// Applying a terminating CRD would succeed, but the CRD would then vanish.
+func TestTerminatingCRDIsNotApplied(t *testing.T) {
+	f := newFixture(t)
+	f.setBases(backups)
+	f.mustMake("install")
+	f.awaitCRDs()
+	f.send("create", custom("Backup", "v1", "name: held, namespace: default, finalizers: [acme.io/test]"))
+	f.kubectl("delete crd backups.acme.io --wait=false")
+
+	for _, target := range []string{"deploy", "install"} {
+		_, err := f.make(target, forAllNamespaces("home"), backups)
+		wantErrorWith(t, err, "backups.acme.io is still being deleted: run this again", "Nothing was changed")
+	}
+	f.wantBindings("after the refusals", "")
+
+	f.kubectl(`patch backup held --type=merge --patch={"metadata":{"finalizers":null}}`)
+	f.kubectl("delete crd backups.acme.io --ignore-not-found --timeout=2m")
+	f.mustMake("deploy", forAllNamespaces("home"), backups)
+	f.kubectl("get crd backups.acme.io")
+}

@@ -6,13 +6,21 @@
 package ship_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
@@ -35,10 +43,51 @@ func newFixture(t *testing.T) fixture {
 	dir := newProject(t, map[string]string{"Makefile": string(makefile)})
 
 	env := &envtest.Environment{UseExistingCluster: new(false)}
-	harness.Start(t, env)
+	config := harness.Start(t, env)
+	if os.Getenv("WHERRY_STOCK") != "" {
+		finalizeNamespaces(t, config)
+	}
 	kubeconfig := filepath.Join(dir, "kubeconfig")
 	writeFile(t, kubeconfig, string(env.KubeConfig))
-	return fixture{t: t, dir: dir, env: []string{"KUBECONFIG=" + kubeconfig, "MAKEFLAGS="}}
+	return fixture{t: t, dir: dir, env: []string{"KUBECONFIG=" + kubeconfig, "MAKEFLAGS=", "KUBERC=off"}}
+}
+
+// finalizeNamespaces lets the deletion of a namespace finish until the test ends, because a stock
+// server has no namespace controller. The tests delete only empty namespaces.
+func finalizeNamespaces(t *testing.T, config *rest.Config) {
+	c, err := client.New(config, client.Options{})
+	harness.Must(t, err)
+
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		// The next round repeats whatever has failed.
+		wait.UntilWithContext(t.Context(), func(ctx context.Context) {
+			var namespaces corev1.NamespaceList
+			_ = c.List(ctx, &namespaces)
+			for _, terminating := range namespaces.Items {
+				if terminating.DeletionTimestamp != nil {
+					terminating.Spec.Finalizers = nil
+					_ = c.SubResource("finalize").Update(ctx, &terminating)
+				}
+			}
+		}, 500*time.Millisecond)
+	})
+}
+
+// setKubectl changes the command at the end of the Makefile's recipes.
+func (f fixture) setKubectl(command string) {
+	f.t.Helper()
+	makefile, err := os.ReadFile(filepath.Join(f.dir, "Makefile"))
+	harness.Must(f.t, err)
+	writeFile(f.t, filepath.Join(f.dir, "Makefile"), strings.ReplaceAll(string(makefile), " kubectl\n", " "+command+"\n"))
+}
+
+// wantImage checks the image of the operator in the namespace home.
+func (f fixture) wantImage(when, want string) {
+	f.t.Helper()
+	got := f.kubectl("get deployment manager --namespace=home --output=jsonpath={.spec.template.spec.containers[0].image}")
+	expect.Equal(f.t, "image "+when, got, want)
 }
 
 // make runs a target for the manifests. Further words of command are variables.
@@ -121,6 +170,36 @@ func namespace(name string) string {
 
 func account(home string) string {
 	return "apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: manager, namespace: " + home + "}"
+}
+
+// deployment has the placeholder for IMG on a line of its own, as kustomize prints it.
+func deployment(home string) string {
+	return `apiVersion: apps/v1
+kind: Deployment
+metadata: {name: manager, namespace: ` + home + `}
+spec:
+  selector: {matchLabels: {a: b}}
+  template:
+    metadata: {labels: {a: b}}
+    spec:
+      serviceAccountName: manager
+      containers:
+      - name: manager
+        image: controller:latest`
+}
+
+// webhooks returns a Mutating or Validating configuration that sends new ResourceQuotas to a
+// missing Service in home.
+func webhooks(kind, name, home string) string {
+	return fmt.Sprintf(`apiVersion: admissionregistration.k8s.io/v1
+kind: %sWebhookConfiguration
+metadata: {name: %s}
+webhooks:
+- name: quotas.acme.io
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  clientConfig: {service: {name: webhooks, namespace: %s}}
+  rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [resourcequotas]}]`, kind, name, home)
 }
 
 // role returns a Role, or a ClusterRole if place is empty.

@@ -6,7 +6,6 @@
 package ship_test
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,8 +32,8 @@ func TestUndeployKeepsObjects(t *testing.T) {
 	wantErrorWith(t, err, "backups.acme.io has default/nightly", "vaults.acme.io has main", "make uninstall", "Nothing was changed")
 	expect.Equal(t, "objects", f.kubectl(everything), before)
 
-	writeFile(t, filepath.Join(f.dir, "config/crd/bases/all.yaml"), documents(backups, vaults))
-	f.mustMake("uninstall")
+	f.setBases(backups, vaults)
+	f.mustMake("uninstall", manifests)
 	for range 2 {
 		f.mustMake("undeploy", manifests)
 	}

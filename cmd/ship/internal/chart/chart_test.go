@@ -116,7 +116,7 @@ func TestFailureKeepsTheOldChart(t *testing.T) {
 	wantErrorWith(t, chart.generate(t, operator, alteredByHelm),
 		"dist/chart was not changed",
 		`ConfigMap odd: .data.key is "a\u0085b" in the installer, but "a b" in the chart`)
-	wantErrorWith(t, chart.generate(t, "kind: ["), "read dist/install.yaml")
+	wantErrorWith(t, chart.generate(t, "kind: ["), "dist/install.yaml: error converting YAML")
 	wantErrorWith(t, chart.generate(t, webhooksYAML(t)), `no Deployment with a container "manager"`)
 	wantErrorWith(t, chart.generate(t, daemonSet), "is a DaemonSet: use make deploy")
 	wantErrorWith(t, Make(t.Context(), io.Discard, t.TempDir()), "run this command in a project directory")
@@ -159,15 +159,21 @@ func TestCompare(t *testing.T) {
 
 // The notes that helm install prints explain how to uninstall without getting stuck on finalizers.
 func TestNotes(t *testing.T) {
-	chart := newChart(t, operatorYAML(t))
+	const vaults = `
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: vaults.acme.io}
+spec: {group: acme.io, scope: Namespaced, names: {kind: Vault, plural: vaults}, versions: [{name: v1}]}`
+	chart := newChart(t, operatorYAML(t)+vaults)
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	if isHelm3(t) {
 		t.Skip("Helm 3 prints notes only with a cluster")
 	}
 	adviceByValue := map[string]string{
-		"crd.keep=true":       "kubectl delete backups.acme.io --all --all-namespaces",
+		"crd.keep=true":       "kubectl delete backups.acme.io,vaults.acme.io --all --all-namespaces",
 		"crd.keep=false":      "deletes the CRDs with all their objects",
-		"watchNamespaces={a}": "kubectl delete backups.acme.io --all --namespace a",
+		"watchNamespaces={a}": "kubectl delete backups.acme.io,vaults.acme.io --all --namespace a",
 	}
 	for value, wantAdvice := range adviceByValue {
 		out, err := helm(t.Context(), io.Discard, "install", "any", chart.dir(), "--dry-run=client", "--set", value)
@@ -176,5 +182,6 @@ func TestNotes(t *testing.T) {
 		_, notes, _ := strings.Cut(string(out), "NOTES:")
 		expect.Contains(t, "notes with "+value, notes, wantAdvice)
 		expect.Contains(t, "notes with "+value, notes, "finalizers")
+		expect.Contains(t, "notes with "+value, notes, "delete the dependent objects first")
 	}
 }

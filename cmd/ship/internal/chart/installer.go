@@ -6,6 +6,7 @@ package chart
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 )
+
+// InstallerFile is the path of the installer in a project.
+const InstallerFile = "dist/install.yaml"
 
 // An installer holds the objects of a project's dist/install.yaml, from which the chart is
 // generated.
@@ -39,7 +43,10 @@ func readInstaller(dir string) (*installer, error) {
 	if err != nil {
 		return nil, err
 	}
-	objects, err := readObjects(dir)
+	objects, err := readObjects(filepath.Join(dir, InstallerFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("run make build-installer first: %w", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -55,15 +62,15 @@ func readInstaller(dir string) (*installer, error) {
 	return in, in.reserveConversions()
 }
 
-func readObjects(dir string) ([]*object, error) {
-	text, err := os.ReadFile(filepath.Join(dir, "dist", "install.yaml"))
+func readObjects(file string) ([]*object, error) {
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("run make build-installer first: %w", err)
+		return nil, err
 	}
 
 	objects, err := parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("read dist/install.yaml: %w", err)
+		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	return objects, nil
 }

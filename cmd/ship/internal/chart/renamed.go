@@ -5,6 +5,10 @@ package chart
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -31,7 +35,7 @@ const renameAdvice = "  Remove namePrefix and nameSuffix from the overlay. If yo
 // The mistake is easy to miss, because the operator still becomes ready and only webhook calls
 // fail.
 func (in *installer) checkWebhookNames(dir string) error {
-	problem := in.renamedCertificate()
+	problem := in.renamedCertificate(certificatesInSource(dir))
 	if problem == "" && in.makesOwnCertificate() {
 		problem = in.renamedService(serviceInSource(dir))
 	}
@@ -65,15 +69,31 @@ func (in *installer) renamedService(oldName string) string {
 }
 
 // renamedCertificate describes the problem if a webhook asks cert-manager for the CA of a
-// Certificate that has since been renamed by a prefix or suffix.
-func (in *installer) renamedCertificate() string {
+// Certificate that has since been renamed by a prefix or suffix. declared has the names from before
+// any overlay. Any other name is that of an outside Certificate, even if it is a part of ours.
+func (in *installer) renamedCertificate(declared []string) string {
 	for _, o := range in.webhooks() {
 		_, oldName, _ := strings.Cut(o.GetAnnotations()[injectCAAnnotation], "/")
-		if newName, isRenamed := in.newNameOf("Certificate", oldName); isRenamed {
+		if newName, isRenamed := in.newNameOf("Certificate", oldName); isRenamed && slices.Contains(declared, oldName) {
 			return fmt.Sprintf("The Certificate is named %s, but the annotation %s has %s.", newName, injectCAAnnotation, oldName)
 		}
 	}
 	return ""
+}
+
+// certificatesInSource returns the names of the Certificates in config/cert-manager of the project
+// in dir.
+func certificatesInSource(dir string) (names []string) {
+	files, _ := fs.Glob(os.DirFS(dir), "config/cert-manager/*.y*ml") // fails only for a bad pattern
+	for _, file := range files {
+		objects, _ := readObjects(filepath.Join(dir, file)) // a patch need not consist of objects
+		for _, o := range objects {
+			if o.GetKind() == "Certificate" {
+				names = append(names, o.GetName())
+			}
+		}
+	}
+	return names
 }
 
 // newNameOf returns an object's name after a prefix or suffix was added to oldName. It returns

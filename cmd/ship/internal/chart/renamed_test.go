@@ -37,6 +37,12 @@ patches:
       path: /spec/conversion
       value: {webhook: {clientConfig: {service: {name: operator-webhook-service, namespace: operator-system}}}}`
 
+// outsideCertificatePatch takes the CA from a Certificate that is not in the manifests.
+const outsideCertificatePatch = `
+patches:
+- target: {annotationSelector: cert-manager.io/inject-ca-from}
+  patch: '{kind: any, metadata: {name: any, annotations: {cert-manager.io/inject-ca-from: operator-system/serving-cert}}}'`
+
 // handWrittenYAML is a webhook configuration whose name contains that of a generated one.
 const handWrittenYAML = `
 apiVersion: admissionregistration.k8s.io/v1
@@ -91,6 +97,7 @@ func TestRenamedWebhooksAreRefused(t *testing.T) {
 
 		{name: "no change", overlay: "resources: [../default]"},
 		{name: "no change with cert-manager", overlay: "resources: [../cert-manager]"},
+		{name: "outside Certificate whose name is a part of ours", overlay: "resources: [../cert-manager]" + outsideCertificatePatch},
 		{name: "another namespace", overlay: "resources: [../default]\nnamespace: platform"},
 		{name: "hand-written objects with longer names", overlay: "resources: [../default, hand-written.yaml]"},
 		{name: "prefix without webhooks", overlay: "resources: [../crd, ../rbac, ../manager]\nnamePrefix: team-"},
@@ -126,7 +133,7 @@ func TestRenamedWebhooksAreRefused(t *testing.T) {
 			project := buildExampleInstaller(t, test.overlay, test.mainEdit)
 
 			var output strings.Builder
-			err := CheckInstaller(&output, project)
+			err := CheckInstaller(&output, project, filepath.Join(project, InstallerFile))
 
 			if test.want == "" {
 				must(t, err)

@@ -19,17 +19,11 @@ import (
 const shrinkCRDsAdvice = "To make the CRDs smaller, omit their field descriptions: " +
 	"in the Makefile, change crd:generateEmbeddedObjectMeta=true to crd:generateEmbeddedObjectMeta=true,maxDescLen=0."
 
-// CheckInstaller reads dist/install.yaml of the project in dir, and writes a warning to out for
-// each object that is too large for a client-side kubectl apply. It fails if an overlay has
-// renamed an object on which the webhooks' CA injection depends.
-func CheckInstaller(out io.Writer, dir string) error {
-	objects, err := readObjects(dir)
+// CheckInstaller is like CheckDeployable, but also writes a warning to out for each object that is
+// too large for a client-side kubectl apply.
+func CheckInstaller(out io.Writer, dir, file string) error {
+	objects, err := readDeployable(dir, file)
 	if err != nil {
-		return err
-	}
-
-	in := &installer{objects: objects}
-	if err := in.checkWebhookNames(dir); err != nil {
 		return err
 	}
 

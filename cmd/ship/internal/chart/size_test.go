@@ -6,6 +6,7 @@ package chart
 import (
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -31,7 +32,7 @@ func TestSizeWarnings(t *testing.T) {
 			chart := newChart(t, operatorYAML(t, withCRDSpec(largeSpec)))
 
 			var checkOutput, makeOutput strings.Builder
-			must(t, CheckInstaller(&checkOutput, chart.projectDir))
+			must(t, CheckInstaller(&checkOutput, chart.projectDir, filepath.Join(chart.projectDir, InstallerFile)))
 			must(t, Make(t.Context(), &makeOutput, chart.projectDir))
 
 			wantMention(t, checkOutput.String(), "backups.acme.io", tc.wantApplyWarning)

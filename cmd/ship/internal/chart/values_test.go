@@ -62,7 +62,7 @@ func TestManagerValues(t *testing.T) {
 	release := chart.render(t, `manager:`+scheduling+`
   replicas: 0
   strategy: {type: Recreate}
-  image: {repository: mirror/backup, tag: 20260101, pullPolicy: Always}
+  image: {repository: mirror/backup, tag: '20260101', pullPolicy: Always}
   resources: {limits: {memory: 1Gi}}
   podSecurityContext: null
   securityContext: {runAsUser: 1000000}
@@ -104,21 +104,25 @@ func TestImages(t *testing.T) {
 	}
 }
 
-// YAML reads an unquoted tag as a number. The chart accepts only a whole one, because a fraction
-// has lost its last zeros.
+// YAML reads an unquoted tag as a number. The chart refuses that, because even a whole number may
+// have lost digits.
 func TestTagThatLooksLikeANumber(t *testing.T) {
 	chart := newChart(t, operatorYAML(t))
 
-	for tag, wantImage := range map[string]string{"20260101": "mirror:20260101", "'1.10'": "mirror:1.10"} {
+	for tag, wantImage := range map[string]string{"'0123456'": "mirror:0123456", "'1.10'": "mirror:1.10"} {
 		release := chart.render(t, "manager: {image: {repository: mirror, tag: "+tag+"}}")
 
 		release.wantFields(t, deployment, managerContainer, "image: "+wantImage)
 	}
-	chart.render(t, noValues, "--set=manager.image.repository=mirror,manager.image.tag=1.10").
-		wantFields(t, deployment, managerContainer, "image: mirror:1.10")
+	for _, tag := range []string{"1.10", "1.0", "0123456", "20260101"} {
+		chart.render(t, noValues, "--set=manager.image.repository=mirror,manager.image.tag="+tag).
+			wantFields(t, deployment, managerContainer, "image: mirror:"+tag)
+	}
 
-	_, err := chart.tryRender(t, "manager: {image: {tag: 1.10}}")
-	wantErrorWith(t, err, "manager.image.tag is the number 1.1,", "Quote it")
+	for tag, number := range map[string]string{"1.10": "1.1", "1.0": "1", "0123456": "42798", "12345e1": "123450", "20260101.0": "20260101"} {
+		_, err := chart.tryRender(t, "manager: {image: {tag: "+tag+"}}")
+		wantErrorWith(t, err, "manager.image.tag is the number "+number+",", "Quote it")
+	}
 	expect.Contains(t, "values.yaml", chart.readFile(t, "values.yaml"), "Quote it in YAML")
 }
 

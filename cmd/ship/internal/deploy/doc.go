@@ -1,15 +1,39 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package deploy changes a real cluster for a project's make install, make deploy and make undeploy.
-// Other teams use that cluster too, so each command reads what is there before it writes.
+// Package deploy changes a real cluster for a project's make install, deploy, undeploy and uninstall.
+// Other teams use that cluster too, so each command reads what is there before it writes. If the
+// deployer may not read something, a note says which check had to do without it.
+//
+// # Other tools
+//
+// An object belongs to Helm, Argo CD, Flux or OLM if it has that tool's label or annotation (see
+// claims.go), unless the manifests set the same one. A command that finds such an object among those
+// of the manifests changes nothing. There are two exceptions: Namespaces, which are described below,
+// and CRDs. Deploy and Install use another tool's CRD if applying their own would not change its spec,
+// and Undeploy and Uninstall skip it. What helm uninstall has kept belongs to nobody, which the
+// commands find out from Helm's Secrets or ConfigMaps.
+//
+// # Other operators
+//
+// Undeploy and Uninstall delete no CRD that another operator needs. They recognize that operator by a
+// binding whose name contains manager-rolebinding, and whose service account exists. Either the
+// binding has the name of this operator's, or its role may write the status of the CRD's kind, or it
+// has the project's name with a prefix or suffix and its role names that kind.
+//
+// # Webhook configurations
+//
+// Deploy and Undeploy delete the configurations PROJECT-defaulting and PROJECT-validation if the
+// manifests lack them, the field manager kubectl has applied them, and all their webhooks call the
+// operator's namespace.
 //
 // # Role bindings
 //
 // The operator's bindings are those in the manifests whose names contain manager-rolebinding. After
 // the apply, Deploy deletes each binding of such a name that the manifests lack, if it has exactly
 // the same subjects and the field manager kubectl has applied it. Those of people, Helm and GitOps
-// tools stay. A deployer who may not list bindings gets a note instead of these checks.
+// tools stay. For a deployer who may not list bindings, they are read by name: the ClusterRoleBinding,
+// and the RoleBindings in the namespaces of the manifests and of the running --watch-namespaces flag.
 //
 // If the manifests restrict the operator to RoleBindings, the same rule applies to the
 // ClusterRoleBinding webhook-ca-editor-role, which lets it edit webhook configurations.
@@ -27,9 +51,9 @@
 // changes values that were set by kubectl apply --server-side, no matter who ran it. The annotation
 // has no effect in the manifests.
 //
-// Undeploy deletes a namespace last, and only if it carries the annotation and holds nothing but
-// what Kubernetes and the operator leave behind: events, the default ServiceAccount, the cluster's
-// CA, children of deleted objects, and the operator's Lease and webhook certificate. Otherwise, or
-// if it cannot tell, it prints the command that would delete the namespace, and succeeds. In that
-// case the Lease and the certificate remain as well.
+// Undeploy deletes a namespace last, and only if it carries the annotation, belongs to no other tool,
+// and holds nothing but what Kubernetes and the operator leave behind: events, the default
+// ServiceAccount, the cluster's CA, children of deleted objects, and the operator's Lease and webhook
+// certificate. Otherwise, or if it cannot tell, it prints the command that would delete the
+// namespace, and succeeds. In that case the Lease and the certificate remain as well.
 package deploy

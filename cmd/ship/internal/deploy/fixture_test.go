@@ -51,8 +51,17 @@ esac
 printf '%s\n' "$call" >>writes
 `
 
+// dropPinnedFlags is the start of the script. test/integration/ship checks what these flags do.
+const dropPinnedFlags = `
+for arg; do
+	shift
+	case $arg in --selector= | --dry-run=none | --interactive=false | --wait=true) ;; *) set -- "$@" "$arg" ;; esac
+done
+`
+
 func (k fakeKubectl) script() string {
 	var script strings.Builder
+	script.WriteString(dropPinnedFlags)
 	for args, r := range k {
 		pattern := "'" + strings.ReplaceAll(args, "*", "'*'") + "'"
 		fmt.Fprintf(&script, "case $* in %s) printf %%s %s; printf %%s %s >&2; exit %d ;; esac\n",

@@ -6,6 +6,7 @@ package dockerfile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,32 +15,22 @@ import (
 	"strings"
 )
 
-// These instructions of the scaffold's Dockerfile have edits that make image can reproduce.
-const (
-	fromGo   = "FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build"
-	fromBase = "FROM gcr.io/distroless/static:nonroot"
+var (
+	// fromAnyGo matches the build stage with any version of Go, from any registry.
+	fromAnyGo = regexp.MustCompile(`^FROM --platform=\$BUILDPLATFORM (\S+/)?golang[:@]\S+ AS build$`)
 
-	beforeFlags = "RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build " +
-		"CGO_ENABLED=0 GOARCH=$TARGETARCH go build "
-	afterFlags = " -o /manager ./cmd"
-	build      = beforeFlags + "-trimpath -ldflags=-s" + afterFlags
+	// goBuild matches the instruction that compiles the operator, and captures its flags and the text
+	// before and after them.
+	goBuild = regexp.MustCompile(`^(RUN .*\bgo build )(.*)( -o .*)$`)
 )
 
-// scaffold has the instructions of the Dockerfile that wherry new writes.
-var scaffold = []string{
-	fromGo, "ARG TARGETARCH", "ENV GOTOOLCHAIN=auto", "WORKDIR /src", "COPY . .", build,
-	fromBase, "WORKDIR /", "COPY --from=build /manager /manager", "USER 65532:65532", `ENTRYPOINT ["/manager"]`,
-}
-
-// fromAnyGo matches the build stage with any version of Go, from any registry.
-var fromAnyGo = regexp.MustCompile(`^FROM --platform=\$BUILDPLATFORM (\S+/)?golang[:@]\S+ AS build$`)
-
-// Check returns an error if the Dockerfile in dir has edits that make image would ignore. baseImage
-// is that target's BASE_IMAGE.
+// Check returns an error if the Dockerfile in dir differs from that in the project's own scaffold,
+// in a way that make image would ignore. baseImage is that target's BASE_IMAGE. If the project has no
+// record of its scaffold, Check writes a warning to out.
 //
 // Comments, white space and the version of Go do not count. Neither does a base image that equals
 // baseImage, nor flags of go build that the Makefile has too.
-func Check(dir, baseImage string) error {
+func Check(out io.Writer, dir, baseImage string) error {
 	text, err := os.ReadFile(filepath.Join(dir, "Dockerfile"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -52,15 +43,28 @@ func Check(dir, baseImage string) error {
 		return err
 	}
 
-	own := instructions(string(text))
+	record, err := os.ReadFile(filepath.Join(dir, recordFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err := fmt.Fprintf(out, "warning: make image does not use the Dockerfile, and without %s cannot tell whether you have edited it. "+
+			"If you have, use make docker-buildx.\n", recordFile)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	unedited, err := uneditedDockerfile(string(record))
+	if err != nil {
+		return fmt.Errorf("%s is damaged: %w; restore it from version control", recordFile, err)
+	}
+
+	own, scaffold := instructions(string(text)), instructions(unedited)
 	for i, instruction := range own {
-		switch {
-		case fromAnyGo.MatchString(instruction):
-			own[i] = fromGo
-		case instruction == "FROM "+baseImage:
-			own[i] = fromBase
-		case buildsLike(instruction, string(makefile)):
-			own[i] = build
+		for _, original := range scaffold {
+			isGoStage := fromAnyGo.MatchString(original)
+			hasBaseImage := strings.HasPrefix(original, "FROM ") && !isGoStage && instruction == "FROM "+baseImage
+			if isGoStage && fromAnyGo.MatchString(instruction) || hasBaseImage || buildsLike(instruction, original, string(makefile)) {
+				own[i] = original
+			}
 		}
 	}
 	if slices.Equal(own, scaffold) {
@@ -70,7 +74,7 @@ func Check(dir, baseImage string) error {
 	return fmt.Errorf("make image does not use the Dockerfile, so the image would lack your edits:\n%s"+
 		"Build it with make docker-buildx instead, also in .github/workflows/release.yml.\n"+
 		"For another base image, you can set BASE_IMAGE to the same one. If you do not need the Dockerfile, delete it",
-		describeEdits(own))
+		describeEdits(own, scaffold))
 }
 
 // instructions returns the instructions of a Dockerfile, each on one line with single spaces.
@@ -95,16 +99,19 @@ func instructions(text string) (all []string) {
 	return all
 }
 
-// buildsLike reports whether instruction is the scaffold's go build, with the flags that make image
+// buildsLike reports whether instruction is the go build of original, with the flags that make image
 // has in makefile.
-func buildsLike(instruction, makefile string) bool {
-	rest, hasPrefix := strings.CutPrefix(instruction, beforeFlags)
-	flags, hasSuffix := strings.CutSuffix(rest, afterFlags)
-	return hasPrefix && hasSuffix && strings.Contains(makefile, "go build "+flags+" -o $$dir/manager")
+func buildsLike(instruction, original, makefile string) bool {
+	own, unedited := goBuild.FindStringSubmatch(instruction), goBuild.FindStringSubmatch(original)
+	if own == nil || unedited == nil {
+		return false
+	}
+	before, flags, after := own[1], own[2], own[3]
+	return before == unedited[1] && after == unedited[3] && strings.Contains(makefile, "go build "+flags+" -o $$dir/manager")
 }
 
 // describeEdits returns a line for each instruction that the user has added or removed.
-func describeEdits(own []string) string {
+func describeEdits(own, scaffold []string) string {
 	var lines strings.Builder
 	for _, instruction := range own {
 		if !slices.Contains(scaffold, instruction) {

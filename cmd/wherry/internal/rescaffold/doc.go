@@ -17,6 +17,6 @@
 // The merge never reports success for a scaffold fix that did not reach the project (see
 // missed.go), or that does not fit it (see checks.go and advice.go).
 //
-// Changing a template normally needs no change here. The exception is a line that the user's code
-// depends on (see withhold.go).
+// Changing a template normally needs no change here. The exceptions are a line that the user's code
+// depends on (see withhold.go), and a new target that projects may already have (see uninstall.go).
 package rescaffold

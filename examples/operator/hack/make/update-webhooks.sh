@@ -28,8 +28,9 @@ if [ -f "$new" ]; then
 	fi
 
 	mkdir -p "$(dirname "$file")"
-	cat "$new" >"$file"
-	echo "$note Checksum: $new_checksum." >>"$file"
+	echo "$note Checksum: $new_checksum." >>"$new"
+	# Leave an unchanged file alone, because another run of make may be reading it.
+	cmp -s "$new" "$file" || cat "$new" >"$file"
 elif is_edited; then
 	cat >&2 <<END
 warning: $file has webhooks without a marker, which are still installed.
@@ -39,5 +40,5 @@ END
 elif has_webhooks; then
 	# The file stays, because its kustomization lists it.
 	echo "$note" >"$file"
-	echo 'warning: the last webhook marker is gone. Before make deploy, delete the webhook configurations from the cluster.' >&2
+	echo 'warning: the last webhook marker is gone. make deploy and helm upgrade delete the webhook configurations, but kubectl apply does not.' >&2
 fi

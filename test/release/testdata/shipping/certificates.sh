@@ -5,7 +5,7 @@ set -eux
 
 objects='mutatingwebhookconfiguration/backup-defaulting validatingwebhookconfiguration/backup-validation crd/restores.storage.acme.io'
 
-deploy() { cp "$1" dist/install.yaml && make -o build-installer deploy; }
+deploy() { make -o generate deploy RENDER="cat $1"; }
 
 # A write in each version needs the admission webhooks and the conversion.
 writes=0

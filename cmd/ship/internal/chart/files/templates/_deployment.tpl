@@ -73,11 +73,22 @@
   {{- with $values.dnsPolicy }}{{ $_ := set $pod "dnsPolicy" . }}{{ end }}
 {{- end }}
 
-{{- /* Prints the tag of the operator's image. It may end in a digest. */}}
+{{- /*
+Prints the tag of the operator's image. It may end in a digest.
+A number from a values file is a float64, and may have lost digits. One from --set has not, but Helm turns it into a float64
+when it reuses the release's values. So a number is accepted if it is the installed tag.
+*/}}
 {{- define "PROJECT.tag" }}
   {{- $tag := include "PROJECT.text" .Values.manager.image.tag }}
-  {{- if and (kindIs "float64" .Values.manager.image.tag) (contains "." $tag) }}
-    {{- fail (printf "manager.image.tag is the number %s, which may not be the tag that you wrote: YAML reads 1.10 as 1.1. Quote it, as in tag: \"1.10\"." $tag) }}
+  {{- if kindIs "float64" .Values.manager.image.tag }}
+    {{- $installed := lookup "apps/v1" "Deployment" .Release.Namespace .facts.deployment }}
+    {{- $isInstalled := false }}
+    {{- range ((($installed.spec).template).spec).containers }}
+      {{- if and (eq .name "manager") (splitList "@" .image | first | hasSuffix (print ":" $tag)) }}{{ $isInstalled = true }}{{ end }}
+    {{- end }}
+    {{- if or (not $isInstalled) (contains "." $tag) }}
+      {{- fail (printf "manager.image.tag is the number %s, which may not be the tag that you wrote: YAML reads 1.0 as 1, and 0123 as 83. Quote it, as in tag: \"1.0\"." $tag) }}
+    {{- end }}
   {{- end }}
   {{- $tag | default .Chart.AppVersion }}
 {{- end }}

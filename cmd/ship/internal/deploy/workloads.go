@@ -1,0 +1,52 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package deploy
+
+import (
+	"fmt"
+	"strings"
+)
+
+// placeholderImage is the image that the manifests have if IMG is not set.
+const placeholderImage = "controller:latest"
+
+func containersOf(workload *object) []*object {
+	return objectsAt(workload, "spec", "template", "spec", "containers")
+}
+
+// checkImageIsNamed returns an error if the placeholder would replace a running image. A first
+// deploy may have the placeholder, because a simulated cluster pulls no image.
+func (in installation) checkImageIsNamed() error {
+	for _, stored := range in.stored {
+		running := map[string]string{} // by the container's name
+		for _, container := range containersOf(stored) {
+			running[textAt(container, "name")] = textAt(container, "image")
+		}
+
+		for _, m := range in.manifests.without(func(m manifest) bool { return !m.describes(stored) }) {
+			for _, container := range containersOf(m.object) {
+				image := running[textAt(container, "name")]
+				if textAt(container, "image") == placeholderImage && image != "" && image != placeholderImage {
+					return fmt.Errorf("IMG is not set, so %s would replace the image of %s. To keep that image, pass IMG=%s",
+						placeholderImage, nameOf(stored), image)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// watchedNamespaces returns the namespaces to which its flags restrict the running operator.
+func (in installation) watchedNamespaces() (namespaces []string) {
+	for _, stored := range in.stored {
+		for _, container := range containersOf(stored) {
+			for _, arg := range textsAt(container, "args") {
+				if list, ok := strings.CutPrefix(arg, "--watch-namespaces="); ok {
+					namespaces = append(namespaces, strings.Fields(strings.ReplaceAll(list, ",", " "))...)
+				}
+			}
+		}
+	}
+	return namespaces
+}
