@@ -131,6 +131,9 @@ var suites = []suite{
 		{name: "TestRestoredAccountWaitsForItsServer", reason: needsCluster},
 		{name: "TestAccountOfSomebodyElseIsLeftAlone", reason: needsCluster},
 		{name: "TestAccountOutlivesItsInstance", reason: needsCluster},
+		{name: "TestAccountHasThePasswordOfItsSecret", reason: needsCluster},
+		{name: "TestAccountIsRecreatedOnANewVolume", reason: needsCluster},
+		{name: "TestBroker", reason: needsCluster},
 	}},
 	{dir: "integration/manager", oldestOnly: true},
 	{dir: "integration/examples", oldestOnly: true, omitted: []omission{
