@@ -92,7 +92,9 @@ func (f *fixture) Patch(ctx context.Context, obj client.Object, patch client.Pat
 		verb = "apply"
 	}
 	body, err := patch.Data(obj)
-	must(f.t, err)
+	if err != nil {
+		return err // as a real client does, without a request
+	}
 	f.lastBody[verb] = string(body)
 
 	err = f.intercept(markDryRun(verb, options.DryRun), obj)

@@ -19,7 +19,7 @@ import (
 // A first creation confirms that nothing is there, and then annotates the owner and the child.
 func TestRequestsForTheRecord(t *testing.T) {
 	pvc := newPVC("default", "data", "1Gi")
-	const create = "get (optional), live get (optional), apply, list, patch, patch"
+	const create = "get (optional), live get (optional), live list, apply, list, patch, patch"
 	checkRequests(t, "create", create, func(f *fixture) callUnderTest { return f.applyCallFor(pvc, keep.Retain, keep.Once) })
 
 	// This client does not confirm that its cache is complete, so Once needs a live read.

@@ -8,10 +8,14 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/record"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
@@ -49,6 +53,24 @@ func rejectedFields(obj client.Object, writeErr error, oldStatus, newStatus json
 		}
 	}
 	return fields
+}
+
+// dropRejectedRecord removes the condition with the record of the owner's data from newStatus if the
+// CRD may have no room for it, because it limits the types or the number of conditions. It reports
+// whether it did. The annotations still have the record.
+func dropRejectedRecord(writeErr error, newStatus jsontree.Object) bool {
+	conditions, _ := newStatus["conditions"].([]any)
+	index := slices.IndexFunc(conditions, func(c any) bool { return jsontree.StringAt(c, "type") == record.ConditionType })
+	concernsRecord := func(cause metav1.StatusCause) bool {
+		field := strings.TrimPrefix(cause.Field, "status.")
+		return field == "conditions" || strings.HasPrefix(field, "conditions["+strconv.Itoa(index)+"]")
+	}
+	if index < 0 || !slices.ContainsFunc(rejection.FieldErrors(writeErr), concernsRecord) {
+		return false
+	}
+
+	newStatus["conditions"] = slices.Delete(conditions, index, index+1)
+	return true
 }
 
 // conditionPath captures the index of a condition, and the name of its field. Older API servers,

@@ -10,8 +10,22 @@ import (
 
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
 )
+
+// LikelyApart reports, without a request, whether two clients seem to lead to different clusters. It
+// returns false if a is nil.
+func LikelyApart(a, b client.Client) bool {
+	if a == nil || shareMapper(&Call{Cluster: a.RESTMapper()}, &Call{Cluster: b.RESTMapper()}) {
+		return false
+	}
+
+	ours, _ := embedded.Find[extension.Client](a)
+	theirs, _ := embedded.Find[extension.Client](b)
+	return serversDiffer(ours, theirs)
+}
 
 // serversDiffer reports whether the configs of a and b suggest different clusters. This is only a
 // hint, because a proxy has its own address and CA. It returns false if either client is nil.

@@ -60,7 +60,12 @@ func (a *attempt) update(ctx context.Context, current client.Object, state owner
 		return rejection.Headless(a.Key.Name)
 	}
 
-	sent, err := a.writer.apply(ctx, a.object, body, a.lockFor(current), mode)
+	var sent bool
+	if a.guardsClaims() {
+		sent, err = a.applyGuardingClaims(ctx, current, body, mode)
+	} else {
+		sent, err = a.writer.apply(ctx, a.object, body, a.lockFor(current), mode)
+	}
 	a.lastUpdateConflicted = apierrors.IsConflict(err)
 	if err != nil {
 		return err
@@ -99,7 +104,7 @@ func (a *attempt) lockFor(current client.Object) string {
 
 	// With the lock, a child whose status changes constantly might never be updated, so the last
 	// attempt goes without it unless data could be lost.
-	hasData := kinds.HoldsData(a.Kind) || a.Kind == kinds.Secret
+	hasData := kinds.HoldsData(a.Kind) || kinds.IsDataStore(a.Kind) || a.Kind == kinds.Secret
 	if a.isLast && !hasData {
 		return noLock
 	}
