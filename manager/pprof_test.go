@@ -37,3 +37,19 @@ func TestDebugPageAnswersOnlyLoopbackClients(t *testing.T) {
 		expect.Equal(t, "the profiles for "+client, statusFor(client, "/debug/pprof/"), http.StatusOK)
 	}
 }
+
+// The bare address leads to the page, but only on the pprof server, which serves nothing else there.
+func TestRootLeadsToTheDebugPage(t *testing.T) {
+	get := func(handler http.Handler, path string) *httptest.ResponseRecorder {
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
+		return response
+	}
+	pprofServer := pprofHandler(http.NotFoundHandler())
+	probeServer := probeHandler(map[string]*probe{"/healthz": {}})
+
+	expect.Equal(t, "status of the root", get(pprofServer, "/").Code, http.StatusFound)
+	expect.Equal(t, "its target", get(pprofServer, "/").Header().Get("Location"), debugpage.Path)
+	expect.Equal(t, "status of an unknown path", get(pprofServer, "/metrics").Code, http.StatusNotFound)
+	expect.Equal(t, "status of the probes' root", get(probeServer, "/").Code, http.StatusNotFound)
+}

@@ -36,17 +36,16 @@ func (e Event) String() string {
 	return eventNames[Unknown]
 }
 
-// Cause is a reason why a key was added. Causes with the same source, event and
-// changed fields are merged; Object is then the latest object, and Count is
-// their number.
+// Cause is a reason why a key was added. Causes with the same source and event are merged; Object
+// is then the latest object, and Count is their number.
 type Cause struct {
 	Source string
 	Event  Event
 	Object types.NamespacedName
 	Count  int
 
-	// Change describes the change of the object. It is nil unless the controller
-	// is shown on the debug page or the key is reconciled very often.
+	// Change describes the change of the object for the debug page. Only [Taken.ShownCauses] returns
+	// it, so it is nil in the causes that a reconciler sees.
 	Change *Change
 }
 
@@ -57,16 +56,10 @@ type Change struct {
 	MoreFields int      // the number of changed fields that Fields omits
 	IDs        []string // of the first merged changes, by which package history finds the authors
 	StatusOnly bool     // an update changed nothing but the status
-
-	// Shown is set if the debug page shows the change. The queue then keeps more causes and IDs.
-	Shown bool
 }
 
-// How many changes of a merged cause are identified.
-const (
-	maxIDs      = 8
-	maxShownIDs = 300
-)
+// maxIDs is how many changes of a merged cause are identified.
+const maxIDs = 300
 
 // merge returns the description of both changes, or false if they differ.
 func (c *Change) merge(other *Change) (*Change, bool) {
@@ -75,7 +68,7 @@ func (c *Change) merge(other *Change) (*Change, bool) {
 		return c, c == other
 	case c.Kind != other.Kind || c.MoreFields != other.MoreFields || !slices.Equal(c.Fields, other.Fields):
 		return nil, false
-	case len(c.IDs) >= maxShownIDs || len(c.IDs) >= maxIDs && !c.Shown:
+	case len(c.IDs) >= maxIDs:
 		return c, true
 	}
 	merged := *c
@@ -91,36 +84,75 @@ const (
 	maxShownCauses = 16
 )
 
-// causes is a limited set of causes. The first one is stored without
-// an allocation, because most keys have only one.
+// causes holds the causes of a key. The debug page has a list of its own, so that turning it on
+// changes nothing that a reconciler sees.
 type causes struct {
-	first  Cause
-	more   []Cause
-	missed int
+	plain causeList  // without changes
+	shown *causeList // nil until a cause has a change
 }
 
 func (cs *causes) add(c *Cause) {
 	if c.Source == "" {
 		return
 	}
-	if cs.first.Count == 0 {
-		cs.first, cs.first.Count = *c, 1
-		return
+
+	if c.Change != nil && cs.shown == nil {
+		shown := cs.plain
+		shown.more = slices.Clone(shown.more)
+		cs.shown = &shown
 	}
-	if cs.first.merge(c) {
-		return
+	if cs.shown != nil && !cs.shown.merge(c) {
+		cs.shown.add(c, cs.shown.makeRoomFor(c))
 	}
-	for i := range cs.more {
-		if cs.more[i].merge(c) {
-			return
+
+	plain := Cause{Source: c.Source, Event: c.Event, Object: c.Object}
+	if !cs.plain.merge(&plain) {
+		hasRoom := len(cs.plain.more) < maxCauses-1
+		cs.plain.add(&plain, hasRoom)
+	}
+}
+
+// causeList is a limited list of causes. The first one is stored without an allocation, because
+// most keys have only one.
+type causeList struct {
+	first  Cause
+	more   []Cause
+	missed int
+}
+
+// merge counts c in a cause that is like it, and reports whether there is one.
+func (l *causeList) merge(c *Cause) bool {
+	if l.first.merge(c) {
+		return true
+	}
+	for i := range l.more {
+		if l.more[i].merge(c) {
+			return true
 		}
 	}
-	if len(cs.more) >= maxCauses-1 && !cs.makeRoomFor(c) {
-		cs.missed++
-		return
+	return false
+}
+
+// add appends c if there is room, and otherwise counts it as missed.
+func (l *causeList) add(c *Cause, hasRoom bool) {
+	added := *c
+	added.Count = 1
+
+	switch {
+	case l.first.Count == 0:
+		l.first = added
+	case hasRoom:
+		l.more = append(l.more, added)
+	default:
+		l.missed++
 	}
-	cs.more = append(cs.more, *c)
-	cs.more[len(cs.more)-1].Count = 1
+}
+
+func (l *causeList) all() (list []Cause, missed int) {
+	if l.first.Count == 0 {
+		return nil, 0
+	}
+	return append([]Cause{l.first}, l.more...), l.missed
 }
 
 // A causeGroup identifies causes that differ only in the fields that have changed.
@@ -134,26 +166,20 @@ func (c *Cause) group() causeGroup {
 	return causeGroup{source: c.Source, event: c.Event, statusOnly: c.Change != nil && c.Change.StatusOnly}
 }
 
-func isShown(c Cause) bool { return c.Change != nil && c.Change.Shown }
-
-// makeRoomFor reports whether c can be added beyond maxCauses, which only the debug page allows.
+// makeRoomFor reports whether c can be added to the debug page's list.
 //
-// If those places are taken too, it drops the latest cause of the largest group, unless the group of
-// c is about as large. That way, the many status updates of starting pods cannot crowd out the one
+// If all places are taken, it drops the latest cause of the largest group, unless the group of c is
+// about as large. That way, the many status updates of starting pods cannot crowd out the one
 // change of their owner's spec.
-func (cs *causes) makeRoomFor(c *Cause) bool {
-	// A retry has no Change, so the other causes must tell whether there is a page.
-	if !isShown(*c) && !slices.ContainsFunc(cs.more, isShown) {
-		return false
-	}
-	if len(cs.more) < maxShownCauses-1 {
+func (l *causeList) makeRoomFor(c *Cause) bool {
+	if len(l.more) < maxShownCauses-1 {
 		return true
 	}
 
-	places := map[causeGroup]int{cs.first.group(): 1}
+	places := map[causeGroup]int{l.first.group(): 1}
 	latestOfLargest, largest := 0, 0
-	for i := range cs.more {
-		group := cs.more[i].group()
+	for i := range l.more {
+		group := l.more[i].group()
 		places[group]++
 		if places[group] >= largest {
 			latestOfLargest, largest = i, places[group]
@@ -163,8 +189,8 @@ func (cs *causes) makeRoomFor(c *Cause) bool {
 		return false
 	}
 
-	cs.missed += cs.more[latestOfLargest].Count
-	cs.more = slices.Delete(cs.more, latestOfLargest, latestOfLargest+1)
+	l.missed += l.more[latestOfLargest].Count
+	l.more = slices.Delete(l.more, latestOfLargest, latestOfLargest+1)
 	return true
 }
 
@@ -198,11 +224,15 @@ type Taken[T comparable] struct {
 
 // Causes returns why the key was added since it was last taken, oldest first.
 // missed is the number of further causes, which the queue had no room for.
-func (t Taken[T]) Causes() (list []Cause, missed int) {
-	if t.causes.first.Count == 0 {
-		return nil, 0
+func (t Taken[T]) Causes() (list []Cause, missed int) { return t.causes.plain.all() }
+
+// ShownCauses returns the causes as the debug page shows them. Unlike Causes, it includes each
+// cause's Change, and does not merge causes whose changes differ.
+func (t Taken[T]) ShownCauses() (list []Cause, missed int) {
+	if t.causes.shown == nil {
+		return t.Causes()
 	}
-	return append([]Cause{t.causes.first}, t.causes.more...), t.causes.missed
+	return t.causes.shown.all()
 }
 
 // Causal is a queue that records causes. The queues of New implement it.

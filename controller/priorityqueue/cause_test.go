@@ -55,9 +55,9 @@ func TestOnlyCausesWithTheSameChangeAreMerged(t *testing.T) {
 				{count: 2, change: nodeSpec("3", "4")},
 			},
 		},
-		"at most eight IDs are kept": {
-			changes: slices.Repeat([]*Change{shared}, 10),
-			want:    []mergedCause{{count: 10, change: podSpec(slices.Repeat([]string{"1"}, 8)...)}},
+		"at most 300 IDs are kept": {
+			changes: slices.Repeat([]*Change{shared}, 302),
+			want:    []mergedCause{{count: 302, change: podSpec(slices.Repeat([]string{"1"}, 300)...)}},
 		},
 	}
 	for name, tc := range cases {
@@ -71,7 +71,7 @@ func TestOnlyCausesWithTheSameChangeAreMerged(t *testing.T) {
 			}
 
 			taken, _ := q.Take()
-			causes, _ := taken.Causes()
+			causes, _ := taken.ShownCauses()
 			var got []mergedCause
 			for _, cause := range causes {
 				got = append(got, mergedCause{count: cause.Count, change: cause.Change})

@@ -5,6 +5,7 @@ package priorityqueue
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -22,9 +23,9 @@ func TestFloodOfCausesGivesWayToARareOne(t *testing.T) {
 		event  Event
 		change *Change
 	}{
-		"edit of the owner": {source: "owners", event: Updated, change: &Change{Fields: []string{"spec.replicas"}, Shown: true}},
-		"edit of a pod":     {source: "pods", event: Updated, change: &Change{Fields: []string{"metadata.labels"}, Shown: true}},
-		"deletion of a pod": {source: "pods", event: Deleted, change: &Change{Shown: true}},
+		"edit of the owner": {source: "owners", event: Updated, change: &Change{Fields: []string{"spec.replicas"}}},
+		"edit of a pod":     {source: "pods", event: Updated, change: &Change{Fields: []string{"metadata.labels"}}},
+		"deletion of a pod": {source: "pods", event: Deleted, change: &Change{}},
 		"retry":             {source: "reconciler", event: Retried},
 	}
 	for name, tc := range tests {
@@ -37,7 +38,7 @@ func TestFloodOfCausesGivesWayToARareOne(t *testing.T) {
 			}
 			addFlood := func(field string) {
 				for i := range flood {
-					add("pods", Updated, &Change{Fields: []string{fmt.Sprint(field, i)}, StatusOnly: true, Shown: true})
+					add("pods", Updated, &Change{Fields: []string{fmt.Sprint(field, i)}, StatusOnly: true})
 				}
 			}
 
@@ -46,11 +47,37 @@ func TestFloodOfCausesGivesWayToARareOne(t *testing.T) {
 			addFlood("status.after")
 
 			taken, _ := q.Take()
-			causes, missed := taken.Causes()
+			causes, missed := taken.ShownCauses()
 			isRare := func(c Cause) bool { return !c.group().statusOnly }
 			expect.Equal(t, "the rare cause is kept", slices.ContainsFunc(causes, isRare), true)
 			expect.Equal(t, "causes", len(causes), maxShownCauses)
 			expect.Equal(t, "missed causes", missed, 2*flood+1-maxShownCauses)
 		})
+	}
+}
+
+// Causes returns the same with and without changes, even if the debug page's list overflows.
+func TestChangesDoNotAffectCauses(t *testing.T) {
+	const seed = 1
+	random := rand.New(rand.NewPCG(seed, seed))
+	for round := range 200 {
+		var with, without Taken[string]
+		for i := range random.IntN(80) {
+			cause := Cause{
+				Source: fmt.Sprint("source ", random.IntN(3)),
+				Event:  Created + Event(random.IntN(2)),
+				Object: types.NamespacedName{Name: fmt.Sprint(i)},
+			}
+			without.causes.add(&cause)
+			if random.IntN(4) > 0 {
+				cause.Change = &Change{Fields: []string{fmt.Sprint(random.IntN(20))}, StatusOnly: random.IntN(2) == 0}
+			}
+			with.causes.add(&cause)
+		}
+
+		got, gotMissed := with.Causes()
+		want, wantMissed := without.Causes()
+		expect.Equal(t, fmt.Sprint("causes in round ", round), got, want)
+		expect.Equal(t, fmt.Sprint("missed causes in round ", round), gotMissed, wantMissed)
 	}
 }

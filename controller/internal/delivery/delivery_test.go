@@ -177,7 +177,7 @@ func TestChangeIsDescribedOnlyDuringItsEvent(t *testing.T) {
 	add("later")
 	change := func() *priorityqueue.Change {
 		taken, _ := q.Take()
-		causes, _ := taken.Causes()
+		causes, _ := taken.ShownCauses()
 		return causes[0].Change
 	}
 	during := change()

@@ -95,11 +95,11 @@ func TestAuthorIsAWriteThatCanHaveMadeTheChange(t *testing.T) {
 
 				respond := run.ObserveWrite(client.Write{GroupVersionKind: podKind, SubResource: test.subResource})
 				if eventBeforeResponse {
-					event.Change(false) // The first call records the event's arrival.
+					event.Change() // The first call records the event's arrival.
 				}
 				respond(client.Outcome{Object: test.newPod})
 
-				changeID := event.Change(false).IDs[0]
+				changeID := event.Change().IDs[0]
 				expect.Equal(t, "author", authorOf(changeID).controller, test.wantAuthor)
 			})
 		}
@@ -108,7 +108,7 @@ func TestAuthorIsAWriteThatCanHaveMadeTheChange(t *testing.T) {
 
 func TestWriteThatIsSentAfterTheEventHasChangedNothing(t *testing.T) {
 	ForgetAuthors()
-	changeID := NewEvent(priorityqueue.Created, nil, &corev1.Pod{}).Change(false).IDs[0]
+	changeID := NewEvent(priorityqueue.Created, nil, &corev1.Pod{}).Change().IDs[0]
 	laterWrite := claim{controller: "a", sent: clock.Add(1)}
 
 	credited := claimVersion(changeID, laterWrite)

@@ -83,6 +83,6 @@ func TestEventWithoutAnAPIObjectHasNoChange(t *testing.T) {
 		event := NewEvent(priorityqueue.Generic, nil, payload)
 
 		expect.Equal(t, name+": Describe", recorder.Describe("web", event), nil)
-		expect.Equal(t, name+": Change", event.Change(false), nil)
+		expect.Equal(t, name+": Change", event.Change(), nil)
 	}
 }

@@ -22,7 +22,7 @@ func TestPanicOfACachedObjectIsNotHidden(t *testing.T) {
 		}
 	}()
 
-	NewEvent(priorityqueue.Created, nil, incomplete).Change(false)
+	NewEvent(priorityqueue.Created, nil, incomplete).Change()
 }
 
 // stubWithoutOwners has a kind, a key, a UID and a version, but cannot name its owners.
@@ -44,7 +44,7 @@ func TestChannelsObjectNeedNotNameItsOwners(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			event := NewEvent(priorityqueue.Generic, nil, tc.obj)
-			if event.Change(false) == nil {
+			if event.Change() == nil {
 				t.Fatal("Change = nil, want a change")
 			}
 

@@ -38,6 +38,9 @@ type difference struct {
 	before, after reflect.Value
 }
 
+// wasSet reports whether the field had a value before the change.
+func (d *difference) wasSet() bool { return d.before.IsValid() && !d.before.IsZero() }
+
 func paths(all []difference) (paths []string) {
 	for _, d := range all {
 		paths = append(paths, d.path)
@@ -58,7 +61,8 @@ func differences(before, after any) (fields []difference, in part) {
 	// A kind without a status subresource counts changes of the status as generations.
 	generation := slices.Contains(paths(c.fields), "metadata.generation")
 	fields = slices.DeleteFunc(c.fields, func(d difference) bool { return slices.Contains(alwaysChanged, d.path) })
-	if len(fields) == 0 || len(fields) == 1 && fields[0].path == managedFields {
+	onlyManagedFields := len(fields) == 1 && fields[0].path == managedFields
+	if len(fields) == 0 || onlyManagedFields {
 		return fields, anyPart
 	}
 	fields = slices.DeleteFunc(fields, func(d difference) bool { return d.path == managedFields })

@@ -19,7 +19,9 @@ import (
 )
 
 // Comparing the old and new object of an event is expensive, so the Recorder does it only for
-// events that can be part of a loop. An event has been compared if its Change has Fields.
+// events that can be part of a loop.
+
+func isCompared(e *Event) bool { return e.differences != nil }
 
 // An owner whose many Pods start one after the other is busy, but not in a loop.
 func TestEventsOfABusyOwnerAreNotCompared(t *testing.T) {
@@ -34,8 +36,9 @@ func TestEventsOfABusyOwnerAreNotCompared(t *testing.T) {
 			running.ResourceVersion = strconv.Itoa(i)
 			running.Status.Phase = corev1.PodRunning
 
-			change := recorder.Describe("owner", NewEvent(priorityqueue.Updated, pending, running))
-			if change != nil && change.Fields != nil {
+			event := NewEvent(priorityqueue.Updated, pending, running)
+			recorder.Describe("owner", event)
+			if isCompared(event) {
 				compared++
 			}
 			recordSuccesses(recorder, "owner", 1)
@@ -56,9 +59,8 @@ func TestEventsOfWrittenObjectsAreComparedForTwoPeriods(t *testing.T) {
 		updateAllPods := func() (compared []string) {
 			for _, name := range []string{"own", "by-controller-b", "by-user"} {
 				sim.do(patch("Pod/"+name, "spec.a", currentTime))
-				change := sim.causes[len(sim.causes)-1].Change
-				expect.Equal(t, "kind of "+name, change.Kind, "Pod")
-				if change.Fields != nil {
+				expect.Equal(t, "kind of "+name, sim.latestEvent.glimpsed.kind, "Pod")
+				if isCompared(sim.latestEvent) {
 					compared = append(compared, name)
 				}
 			}
@@ -81,10 +83,11 @@ func TestOnlyKeysThatRunOftenAreFollowed(t *testing.T) {
 		sim := newSimulation()
 		expectFollowed := func(when string, want bool) {
 			t.Helper()
-			change := sim.Describe(simulatedKey, NewEvent(priorityqueue.Created, nil, &corev1.Pod{}))
+			event := NewEvent(priorityqueue.Created, nil, &corev1.Pod{})
+			expect.Equal(t, "change without the page "+when, sim.Describe(simulatedKey, event), nil)
 			expect.Equal(t, "Active "+when, sim.Active(), want)
 			expect.Equal(t, "Follows "+when, sim.Follows(simulatedKey), want)
-			expect.Equal(t, "events are described "+when, change != nil, want)
+			expect.Equal(t, "events are identified "+when, event.glimpsed != nil, want)
 		}
 		// The first reconcile of a new period, whatever its key, drops the idle keys.
 		startNextPeriod := func() {
@@ -119,9 +122,10 @@ func TestSearchForNoiseComparesOneEventOfARun(t *testing.T) {
 		sim := newSimulation()
 		sim.repeat(5, reconcile()) // Now the key is followed.
 
-		sim.do(patch("Pod/a", "spec.a", newText), patch("Pod/b", "spec.a", newText))
-		expect.Equal(t, "fields of the first event", sim.causes[0].Change.Fields, []string{"spec.a"})
-		expect.Equal(t, "fields of the second event", sim.causes[1].Change.Fields, nil)
+		sim.do(patch("Pod/a", "spec.a", newText))
+		expect.Equal(t, "the first event is compared", isCompared(sim.latestEvent), true)
+		sim.do(patch("Pod/b", "spec.a", newText))
+		expect.Equal(t, "the second event is compared", isCompared(sim.latestEvent), false)
 
 		sim.Describe(simulatedKey, sim.latestEvent) // A second watch delivers the same event.
 		pending := sim.objects[simulatedKey].window.pending

@@ -51,12 +51,12 @@ func TestEachLimit(t *testing.T) {
 		recorder.End(run, "success", 0, nil)
 		observeDelete(run, "Kind0", "late") // A write after End must not be counted.
 
-		change, writes := run.causes[0].Change, run.record.Writes
+		values, writes := run.events[0].values, run.record.Writes
 		expect.Equal(t, "events", len(run.events), 100)
 		expect.Equal(t, "effects", len(run.effects), 100)
-		expect.Equal(t, "identified events", len(change.IDs), 8)
-		expect.Equal(t, "fields of a cause", len(change.Fields), 10)
-		expect.Equal(t, "length of a path", len(change.Fields[0]), 120)
+		expect.Equal(t, "change in the queue", run.causes[0].Change, nil)
+		expect.Equal(t, "fields of an event", len(values), 10)
+		expect.Equal(t, "length of a path", len(values[0].path), 120)
 		expect.Equal(t, "lines about writes", len(writes), 1)
 		expect.Equal(t, "fields of a window", len(followed.window.fields), 200)
 		expect.Equal(t, "versions", versions.Len(), 4096)

@@ -154,7 +154,9 @@ func (w *window) churn() *loop {
 // itself (ownWrite) or has made another controller make (ring).
 func (w *window) echo(fields []field, why reason) (l *loop) {
 	restless := 20*w.rests <= w.runs
-	if w.progresses() || 4*w.changed < w.runs || !restless && w.trend.streak < 3*chain {
+	keepsItselfBusy := restless || w.trend.streak >= 3*chain
+	rarelyChanges := 4*w.changed < w.runs
+	if w.progresses() || rarelyChanges || !keepsItselfBusy {
 		return nil
 	}
 	steps := slices.ContainsFunc(fields, func(f field) bool { t := w.fields[f]; return t.counter && t.internal() && t.advances() })
@@ -165,7 +167,10 @@ func (w *window) echo(fields []field, why reason) (l *loop) {
 		case w.often(w.reactions) && (inStatus(f.path) || !w.most(t.own.changes+w.conflicts)): // these can be news that the controller follows
 		case l == nil:
 			l = &loop{reason: why, kind: f.kind, object: f.name, fields: f.path, other: t.by, reorders: t.reorders()}
-			l.doubtful = steps && inStatus(f.path) || t.advances() && (steps || !restless || why == ring)
+			reportsSteps := steps && inStatus(f.path)
+			canEnd := steps || !restless || why == ring
+			makesProgress := t.advances() && canEnd
+			l.doubtful = reportsSteps || makesProgress
 		case f.target == target{l.kind, l.object} && len(l.fields) < maxPath:
 			l.fields += ", " + f.path
 			l.reorders = l.reorders || t.reorders()
@@ -179,7 +184,9 @@ func (w *window) echo(fields []field, why reason) (l *loop) {
 
 // requeues finds a reconciler that asks for runs all the time.
 func (w *window) requeues() *loop {
-	if w.progresses() || !w.most(w.eager) && (!w.most(w.planned) || w.runs < pollingRuns) {
+	pollsFast := w.most(w.planned) && w.runs >= pollingRuns
+	asksAllTheTime := w.most(w.eager) || pollsFast
+	if w.progresses() || !asksAllTheTime {
 		return nil
 	}
 	return &loop{reason: requeued, doubtful: !w.most(w.eager) || w.often(w.changed)}
@@ -192,7 +199,10 @@ func (w *window) noise(fields []field) *loop {
 		t := w.fields[f]
 		total := w.fields[field{target{kind: f.kind}, f.path}]
 		beats := total != nil && w.most(total.timeOnly)
-		if w.wrote > 0 || t.by != "" || !w.most(t.others.changes) || !beats && (inStatus(f.path) || f.path == managedFields) {
+		isStatusOrOwnership := inStatus(f.path) || f.path == managedFields
+		canBeNoise := beats || !isStatusOrOwnership
+		wakesMostRuns := t.by == "" && w.most(t.others.changes) // from outside the process
+		if w.wrote > 0 || !wakesMostRuns || !canBeNoise {
 			continue
 		}
 		if f.name != "" && 2*w.busy > w.ended.Sub(w.since) && t.others.changes <= w.runs+1 {

@@ -101,7 +101,8 @@ func run(t *testing.T, calm bool, set func(*world)) (lines []string) {
 		stop := w.start()
 		for i := range 100 { // 10 seconds, or until a loop is found
 			time.Sleep(100 * time.Millisecond)
-			if len(w.found()) > 0 || calm && i == 65 {
+			hasStayedCalm := calm && i == 65
+			if len(w.found()) > 0 || hasStayedCalm {
 				break
 			}
 		}
@@ -273,7 +274,9 @@ var loops = map[string]struct {
 		w.complete(w.widgets("a").Owns(&corev1.ConfigMap{}), func(ctx context.Context, web *unstructured.Unstructured) (reconcile.Result, error) {
 			settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"}}
 			err := w.GetClient().Get(ctx, client.ObjectKeyFromObject(settings), settings)
-			if timeout := settings.Data["timeout"]; timeout == "60s" || w.calm && timeout == "1m0s" {
+			timeout := settings.Data["timeout"]
+			acceptsNormalized := w.calm && timeout == "1m0s"
+			if timeout == "60s" || acceptsNormalized {
 				return reconcile.Result{}, nil
 			}
 			if err == nil {

@@ -57,9 +57,10 @@ type object struct {
 	last    time.Time // when the latest run began
 	running bool
 	runs    runLog
-	late    bool    // other objects had been dropped before it was added, so it may have been one of them
-	gone    bool    // the latest event about an object of this name was its deletion
-	window  *window // set while the key runs often
+	counter *runCounter // nil until runs has an entry
+	late    bool        // other objects had been dropped before it was added, so it may have been one of them
+	gone    bool        // the latest event about an object of this name was its deletion
+	window  *window     // set while the key runs often
 	loop    *loop
 	suspect int // runs in a row that can be a loop
 }
@@ -97,35 +98,50 @@ func (r *Recorder[request]) Follows(key request) bool {
 	return r.objects[key] != nil
 }
 
-// Describe is called when an event adds a key to the queue. It returns the change
-// if the Recorder follows the key, otherwise nil. The change has fields only if
-// all runs are recorded, or if they can be part of a loop.
+// Describe is called when an event adds a key to the queue. It returns the change for the debug
+// page, or nil unless all runs are recorded. If the key runs often, it also keeps the event as
+// evidence of a loop.
 func (r *Recorder[request]) Describe(key request, e *Event) *priorityqueue.Change {
-	if !r.Follows(key) || e.identify() == nil {
+	if !r.Follows(key) || !e.identify() {
 		return nil
 	}
+
+	r.examine(key, e)
+	if !r.all.Load() {
+		return nil
+	}
+	return e.Change()
+}
+
+// examine adds an event to the window of key, if there is one. The event's objects are compared
+// only if all runs are recorded, or if the event can be part of a loop.
+func (r *Recorder[request]) examine(key request, e *Event) {
 	r.mu.Lock()
 	o := r.objects[key]
-	examined := o != nil && o.window != nil && len(o.window.pending) < maxEvents
-	compared := r.all.Load()
-	if o != nil && o.window != nil && o.window.compares(e.glimpsed) {
-		compared = true
-	}
+	hasWindow := o != nil && o.window != nil
+	hasRoom := hasWindow && len(o.window.pending) < maxEvents
+	inFocus := hasWindow && o.window.compares(e.glimpsed)
 	r.mu.Unlock()
-	change, s := e.brief, e.glimpsed
+
+	// The comparison is slow, so it runs without the lock. It also tells authorOf which part of the
+	// object has changed, even if the window is full.
+	compared := inFocus || r.all.Load()
 	if compared {
-		if change = e.Change(r.all.Load()); examined {
-			s = e.sighting()
-		}
+		e.compare()
 	}
-	if examined {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if w := o.window; w != nil && !slices.ContainsFunc(w.pending, func(p *sighting) bool { return p.id == s.id }) {
-			w.pending = append(w.pending, s)
-		}
+	if !hasRoom {
+		return
 	}
-	return change
+	s := e.glimpsed
+	if compared {
+		s = e.sighting()
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if w := o.window; w != nil && !slices.ContainsFunc(w.pending, func(p *sighting) bool { return p.id == s.id }) {
+		w.pending = append(w.pending, s)
+	}
 }
 
 // Begin is called when a worker has taken a key. It returns nil if the run is
@@ -147,7 +163,7 @@ func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.T
 	}
 	o.last, o.running = now, true
 	run := &Run{controller: r.name, object: o, shown: r.all.Load(), record: debugpage.Run{Start: now, Last: now, Count: 1}}
-	run.causes, run.missed = taken.Causes()
+	run.causes, run.missed = taken.ShownCauses()
 	if o.window != nil {
 		run.events, o.window.pending = o.window.pending, nil
 	}
@@ -203,6 +219,10 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	if r.all.Load() {
 		o.noteDeletion(run.record.Causes)
 		o.runs.add(run.entry())
+		if o.counter == nil {
+			o.counter = &runCounter{first: run.record.Start}
+		}
+		o.counter.add(now)
 		r.limitBytes()
 	}
 	w := o.window
@@ -252,12 +272,16 @@ func (r *Recorder[request]) State() debugpage.Controller {
 	}); ok {
 		c.Ready, c.Delayed, due = queue.InspectKeys(slices.Collect(maps.Keys(r.objects)))
 	}
+	now := time.Now()
 	for key, o := range r.objects {
 		shown := debugpage.Object{Name: o.name, NextRun: due[key], Runs: o.runs.list(), MayLackRuns: o.late}
+		if o.counter != nil {
+			shown.Total, shown.Recent = o.counter.counts(now)
+		}
 		if o.running {
 			shown.RunningSince = o.last
 		}
-		if o.loop != nil && time.Since(o.last) < period {
+		if o.loop != nil && now.Sub(o.last) < period {
 			shown.Loop = fmt.Sprintf("%s. Remedy: %s.", o.loop, o.loop.remedy())
 		}
 		c.Objects = append(c.Objects, shown)

@@ -58,8 +58,9 @@ func TestStateHasTheTimesAndResultsOfRuns(t *testing.T) {
 			{Start: now, Last: now, Count: 1, Causes: none, Result: "requeue after 1m0s", Waiting: "Missing: no Secret"},
 			{Start: now, Last: now, Count: 1, Causes: none, Result: "requeue"},
 		}
+		count := debugpage.RunCount{Runs: 6, Since: start}
 		expect.Equal(t, "State", recorder.State(), debugpage.Controller{
-			Name: "a", Workers: workers, Objects: []debugpage.Object{{Name: "web", Runs: wantRuns}},
+			Name: "a", Workers: workers, Objects: []debugpage.Object{{Name: "web", Runs: wantRuns, Total: count, Recent: count}},
 		})
 	})
 }

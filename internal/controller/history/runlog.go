@@ -23,54 +23,6 @@ const (
 	restTime = time.Minute
 )
 
-// A worth says how much a run tells somebody who is debugging.
-type worth int
-
-const (
-	echo         worth = iota // caused by a timer, the start or the controller's own writes
-	news                      // caused by a status that somebody else wrote, or by another source
-	relatedEdit               // somebody else created, changed or deleted a related object
-	failure                   // it returned an error, other than a conflict
-	childrenEdit              // it created or deleted an object
-	objectEdit                // somebody else created, changed or deleted the reconciled object
-	worths                    // the number of values
-)
-
-// worthOf returns the worth of a run of the named object.
-func worthOf(run *debugpage.Run, object string) worth {
-	w := echo
-	if run.Error != "" && run.Result != "conflict" {
-		w = failure
-	}
-	for _, write := range run.Writes {
-		createsOrDeletes := write.Created || slices.Contains([]string{"create", "delete", "deletecollection"}, write.Verb)
-		if createsOrDeletes && write.Error == "" && write.Kind != "Event" {
-			w = childrenEdit
-		}
-	}
-	for _, cause := range run.Causes {
-		w = max(w, worthOfCause(cause, object))
-	}
-	return w
-}
-
-func worthOfCause(c debugpage.Cause, object string) worth {
-	isChange := c.Event == "created" || c.Event == "updated" || c.Event == "deleted"
-	isStatus := len(c.Fields) > 0 && !slices.ContainsFunc(c.Fields, func(path string) bool { return !inStatus(path) })
-
-	switch {
-	case isUntraceable(c):
-		return news
-	case !isChange || c.Own == c.Count:
-		return echo
-	case isStatus:
-		return news
-	case c.Object == object:
-		return objectEdit
-	}
-	return relatedEdit
-}
-
 // A logEntry is one run of an object, or several in a row that were alike.
 type logEntry struct {
 	debugpage.Run
@@ -80,12 +32,14 @@ type logEntry struct {
 	// messages is a checksum of Error and Waiting without the names that the server generated for
 	// refused objects, because each retry gets another name.
 	messages uint32
+
+	// edits is a checksum of the edits among the causes, without the names of the objects.
+	edits uint32
 }
 
 // isRepeatedBy reports whether next can be counted in e.
 func (e *logEntry) isRepeatedBy(next *logEntry) bool {
-	isEdit := next.worth == objectEdit || next.worth == relatedEdit
-	if isEdit && next.Start.Sub(e.Last) >= restTime {
+	if next.worth.isEdit() && next.Start.Sub(e.Last) >= restTime {
 		return false
 	}
 	return e.Result == next.Result && e.messages == next.messages && e.DroppedWrites == next.DroppedWrites &&
@@ -142,15 +96,31 @@ func (l *runLog) add(e logEntry) {
 	}
 }
 
-// leastWorth returns the index of the oldest entry of the lowest worth that exceeds its reserve.
-// A full log has such an entry, because the reserves add up to less than maxRuns.
+// leastWorth returns the index of the entry to drop, which is usually the oldest one of the lowest
+// worth that exceeds its reserve. A full log has such an entry, because the reserves add up to less
+// than maxRuns.
 func (l *runLog) leastWorth() int {
 	var counts [worths]int
 	for i := range l.entries {
 		counts[l.entries[i].worth]++
 	}
 	lowest := worth(slices.IndexFunc(counts[:], func(n int) bool { return n > reservedRuns }))
+
+	// Programs edit the same fields of each child, as a network plugin annotates each pod. Edits that
+	// recur therefore go before a person's single edit, however old that is.
+	if lowest == relatedEdit {
+		for i := range l.entries {
+			if l.entries[i].worth == relatedEdit && l.editsRecur(i) {
+				return i
+			}
+		}
+	}
 	return slices.IndexFunc(l.entries, func(e logEntry) bool { return e.worth == lowest })
+}
+
+// editsRecur reports whether a later entry has the same edits as entry i.
+func (l *runLog) editsRecur(i int) bool {
+	return slices.ContainsFunc(l.entries[i+1:], func(later logEntry) bool { return later.edits == l.entries[i].edits })
 }
 
 // drop removes an entry other than the latest, and notes the gap in the next one.

@@ -57,7 +57,7 @@ func play(recorder *Recorder[string], key string, s script) {
 		if s.own {
 			claimVersion(id, claim{controller: recorder.name})
 		}
-		change := &priorityqueue.Change{Kind: "Pod", Fields: s.fields, IDs: []string{id}, Shown: true}
+		change := &priorityqueue.Change{Kind: "Pod", Fields: s.fields, IDs: []string{id}}
 		cause := priorityqueue.Cause{Source: "test", Event: cmp.Or(s.event, priorityqueue.Updated), Change: change}
 		queue.AddWithCause(priorityqueue.AddOpts{}, cause, key)
 	}
@@ -84,7 +84,7 @@ func TestFloodOfRunsDropsNoRunOfAnotherSort(t *testing.T) {
 		"edit":           func(i int) script { return script{updated: "web", fields: []string{fmt.Sprint("spec.f", i)}} },
 		"deletion":       func(i int) script { return script{deletes: 1 + i} },
 		"error":          func(i int) script { return script{err: errors.New(strconv.Itoa(i))} },
-		"edit of a pod":  func(i int) script { return script{updated: strconv.Itoa(i), fields: []string{"spec.nodeName"}} },
+		"edit of a pod":  func(i int) script { return script{updated: strconv.Itoa(i), fields: []string{"metadata.labels"}} },
 		"foreign status": func(i int) script { return script{updated: strconv.Itoa(i), fields: []string{"status.phase"}} },
 		"echo": func(i int) script {
 			return script{updated: "web", fields: []string{fmt.Sprint("spec.f", i)}, own: true}

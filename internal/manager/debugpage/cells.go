@@ -5,6 +5,7 @@ package debugpage
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -15,8 +16,8 @@ const (
 )
 
 // causeLines describes the causes of a run of the named object. Causes that differ only in their
-// objects share a line.
-func causeLines(causes []Cause, object string) (lines []string) {
+// objects share a line. editLines are the indexes of the lines that describe an edit.
+func causeLines(causes []Cause, object string) (lines []string, editLines []int) {
 	var position int
 	groups := grouped(causes, func(c Cause) string {
 		position++
@@ -33,7 +34,10 @@ func causeLines(causes []Cause, object string) (lines []string) {
 			names = append(names, shortName(c.Object, object))
 		}
 
-		c := group[0]
+		c := group[0].inPlainWords()
+		if c.Edit {
+			editLines = append(editLines, len(lines))
+		}
 		lines = append(lines, plain(c.text(names, object)))
 		if len(names) > shownNames {
 			lines = append(lines, foldedList(names[shownNames:], "object"))
@@ -45,7 +49,19 @@ func causeLines(causes []Cause, object string) (lines []string) {
 			lines = append(lines, "and "+counted(c.DroppedFields, "dropped field"))
 		}
 	}
-	return lines
+	return lines, editLines
+}
+
+// inPlainWords returns c. If c is the update that starts a deletion, the event says so instead of
+// the fields.
+func (c Cause) inPlainWords() Cause {
+	if slices.Contains(c.Fields, DeletionTimestamp) {
+		c.Event = "deletion requested for"
+		c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(path string) bool {
+			return path == DeletionTimestamp || path == DeletionGracePeriod
+		})
+	}
+	return c
 }
 
 // text describes c, which stands for the same event of each of the names.
@@ -127,8 +143,9 @@ func grouped[T any, K comparable](items []T, key func(T) K) (groups [][]T) {
 // subject returns what an event or a write is about: a kind, followed by the label of its name
 // unless that is the name of the object on the page.
 func subject(kind, name, object, label string) string {
+	hasNoObject := name == "" && kind == ""
 	switch {
-	case name == object || name == "" && kind == "":
+	case name == object || hasNoObject:
 		return kind
 	case name == "":
 		return "other " + kind + " (names dropped)"

@@ -31,10 +31,21 @@ type Object struct {
 	NextRun      time.Time `json:"nextRun,omitzero"`
 	Runs         []Run     `json:"runs"` // oldest first
 
+	// Total counts all runs since the record began, and Recent those of the last few minutes. Both
+	// include the runs that were dropped.
+	Total  RunCount `json:"total,omitzero"`
+	Recent RunCount `json:"recent,omitzero"`
+
 	// MayLackRuns is set if the controller had dropped records before this one began.
 	MayLackRuns bool `json:"mayLackRuns,omitempty"`
 
 	deleted bool // see extension.AbsenceChecker
+}
+
+// RunCount is the number of runs since a point in time.
+type RunCount struct {
+	Runs  int       `json:"runs"`
+	Since time.Time `json:"since"`
 }
 
 // Run is one reconcile, or several in a row that were alike.
@@ -70,8 +81,18 @@ type Cause struct {
 	Own    int      `json:"own,omitempty"` // how many of the events come from writes of the controller itself
 	By     string   `json:"by,omitempty"`  // another controller of the program that made the change
 
+	// Edit is set if somebody else created or deleted the object, or changed it outside its status.
+	// The routine follow-ups of Kubernetes, such as scheduling a pod, are not edits.
+	Edit bool `json:"edit,omitempty"`
+
 	DroppedFields int `json:"droppedFields,omitempty"` // changed fields that Fields has no room for
 }
+
+// The fields that a request for a deletion sets if the object cannot be removed at once.
+const (
+	DeletionTimestamp   = "metadata.deletionTimestamp"
+	DeletionGracePeriod = "metadata.deletionGracePeriodSeconds"
+)
 
 // Write is a write of a reconciler, or several alike.
 type Write struct {

@@ -30,6 +30,7 @@ type section struct {
 	facts          []string // those that begin with "!" are problems
 	columns        []column
 	rows           []row
+	reversed       bool   // the rows that rank lowest come first
 	more, moreLink string // lead to the rows that are left out
 }
 
@@ -46,6 +47,9 @@ type row struct {
 	link    string   // of the first cell
 	notes   []string // below the cells, across all columns
 	problem bool
+
+	// bold has the indexes of the lines that a browser emphasizes, by the title of their column.
+	bold map[string][]int
 
 	// Rows are sorted by tier and then by rank, both descending.
 	tier int

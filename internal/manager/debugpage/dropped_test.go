@@ -131,7 +131,7 @@ func TestChangedObjectIsAtTheTop(t *testing.T) {
 	lacks(t, words(page, overviewPath), "x/gone")
 	contains(t, words(page, "a?sort=last"), "Order: the latest run first.", "STATE x/polled")
 	contains(t, words(page, "a?sort=name"), "Order: by name.", "STATE x/gone-0")
-	contains(t, getHTML(page, "a?sort=last"), `aria-sort="descending"><a id="controller:a:3" href="?sort=last">Last run`)
+	contains(t, getHTML(page, "a?sort=last"), `aria-sort="descending"><a id="controller:a:3" href="?sort=-last#controller:a:3">Last run`)
 }
 
 // Where the overview has room, it still leaves deleted objects to the controller's page and the

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"html"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -56,7 +57,11 @@ func (d *document) html() string {
 	w.put(`<time>%s</time>`, d.updated.Local().Format("15:04:05 MST"))
 	w.put(` · <a href="%s">Text</a> · <a href="%s">JSON</a></p>`, d.query.with("format", "text"), d.query.with("format", "json"))
 	w.put(`<form action="%s" role="search"><input type="search" name="q" value="%s"`, Path, d.query.Get("q"))
-	w.WriteString(` placeholder="Name of an object" aria-label="Name of an object"><button>Search</button></form></header><main>`)
+	w.WriteString(` placeholder="Name of an object" aria-label="Name of an object">`)
+	if order := d.query.Get("sort"); order != "" {
+		w.put(`<input type="hidden" name="sort" value="%s">`, order)
+	}
+	w.WriteString(`<button>Search</button></form></header><main>`)
 
 	for i := range d.sections {
 		w.section(&d.sections[i])
@@ -99,7 +104,13 @@ func (w *htmlWriter) table(s *section, id string) {
 			w.put(` aria-sort="%s"`, c.sorted)
 		}
 		w.WriteString(`>`)
-		w.link(fmt.Sprint(id, ":", i), c.link, c.title)
+
+		// The fragment brings the reader back to the heading, however much comes above the table.
+		headingID, address := fmt.Sprint(id, ":", i), c.link
+		if address != "" {
+			address += "#" + headingID
+		}
+		w.link(headingID, address, c.title)
 	}
 	w.WriteString(`</thead><tbody>`)
 	for i := range s.rows {
@@ -119,9 +130,12 @@ func (w *htmlWriter) row(r *row, columns []column, sectionID string) {
 	for i, cell := range r.cells {
 		w.put(`<td data-column="%s">`, columns[i].title)
 		for n, line := range strings.Split(cell, "\n") {
-			if summary, rest, isFolded := strings.Cut(line, fold); isFolded {
+			switch summary, rest, isFolded := strings.Cut(line, fold); {
+			case isFolded:
 				w.fold(fmt.Sprintf("%s-%d-%d", r.id, i, n), summary, rest)
-			} else {
+			case slices.Contains(r.bold[columns[i].title], n):
+				w.put(`<span class="bold">%s</span>`, line)
+			default:
 				w.link(sectionID+":"+link, link, line)
 			}
 		}

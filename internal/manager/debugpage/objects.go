@@ -5,14 +5,14 @@ package debugpage
 
 import (
 	"fmt"
-	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
 )
 
-// An order is a value of the parameter "sort".
+// An order is a value of the parameter "sort". There, a leading minus sign reverses it.
 type order string
 
 const (
@@ -24,30 +24,46 @@ const (
 )
 
 // orders describes each order to the reader.
-var orders = map[order]string{
-	byState:   "problems first, then by the latest event, and deleted objects last",
-	byName:    "by name",
-	byRuns:    "the most frequent runs first",
-	bySlowest: "the slowest run first",
-	byLastRun: "the latest run first",
+var orders = map[order]struct{ text, reversedText string }{
+	byState:   {"problems first, then by the latest event, and deleted objects last", "deleted objects first, and problems last"},
+	byName:    {"by name", "by name, backwards"},
+	byRuns:    {"the most runs in the last minutes first", "the fewest runs in the last minutes first"},
+	bySlowest: {"the slowest run first", "the slowest run last"},
+	byLastRun: {"the latest run first", "the latest run last"},
 }
 
-func orderOf(q query) order {
-	if by := order(q.Get("sort")); orders[by] != "" {
-		return by
+func orderOf(q query) (by order, reversed bool) {
+	name, reversed := strings.CutPrefix(q.Get("sort"), "-")
+	if _, known := orders[order(name)]; known {
+		return order(name), reversed
 	}
-	return byState
+	return byState, false
 }
 
-// objectColumns returns the columns of a list of objects. Each heading sorts the list.
-func objectColumns(q query, current order) []column {
+// orderFact tells the reader how a list is sorted.
+func orderFact(by order, reversed bool) string {
+	if reversed {
+		return "Order: " + orders[by].reversedText + "."
+	}
+	return "Order: " + orders[by].text + "."
+}
+
+// objectColumns returns the columns of a list of objects. Each heading sorts the list, or reverses
+// it if the list is already sorted by that column.
+func objectColumns(q query) []column {
+	current, reversed := orderOf(q)
 	sortable := func(title string, width int, by order) column {
 		c := column{title: title, width: width, link: q.with("sort", string(by))}
-		switch {
-		case by == current && by == byName:
+		if by != current {
+			return c
+		}
+
+		if !reversed {
+			c.link = q.with("sort", "-"+string(by))
+		}
+		c.sorted = "descending"
+		if startsAscending := by == byName; startsAscending != reversed {
 			c.sorted = "ascending"
-		case by == current:
-			c.sorted = "descending"
 		}
 		return c
 	}
@@ -71,16 +87,20 @@ func (o *Object) row(now time.Time, by order) row {
 	for i := range o.Runs {
 		slowest = max(slowest, o.Runs[i].Took.Duration)
 	}
-	runs, first := o.recentRuns()
+	count := o.Recent
+	if count.Runs == 0 {
+		count = o.Total
+	}
 	last := o.Runs[len(o.Runs)-1].Last
-	r.cells[1] = fmt.Sprintf("%d in %s", runs, duration.HumanDuration(now.Sub(first)))
+	r.cells[1] = fmt.Sprintf("%d in %s", count.Runs, duration.HumanDuration(now.Sub(count.Since)))
 	r.cells[2] = rounded(slowest)
 	r.cells[3] = duration.HumanDuration(now.Sub(last)) + " ago"
 
 	switch by {
 	case byRuns:
-		// The rate is rounded, so that the order does not change all the time.
-		r.rank = math.Round(10 * float64(runs) / max(now.Sub(first).Seconds(), 1))
+		// Recent runs come first, because a burst of last week would hide a loop of today. The total
+		// still reveals a loop that is so slow that it has no recent run.
+		r.tier, r.rank = o.Recent.Runs, float64(o.Total.Runs)
 	case bySlowest:
 		r.rank = slowest.Seconds()
 	case byLastRun:
@@ -109,18 +129,6 @@ func (o *Object) tier(isProblem bool) int {
 		return deletedTier
 	}
 	return 0
-}
-
-// recentRuns returns the number of runs since the latest gap in the record, and when the first of
-// them started. An edit that is kept from last week would hide how often the object runs now.
-func (o *Object) recentRuns() (n int, first time.Time) {
-	for _, run := range slices.Backward(o.Runs) {
-		n, first = n+run.Count, run.Start
-		if run.DroppedBefore > 0 {
-			break
-		}
-	}
-	return n, first
 }
 
 // lastEvent returns when an event last led to a run. Timers don't count, because in a controller

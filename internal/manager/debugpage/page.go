@@ -95,11 +95,11 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 
 	var contentType, body string
-	switch format := req.URL.Query().Get("format"); {
-	case format == "json" || format == "" && strings.Contains(req.Header.Get("Accept"), "application/json"):
+	switch formatOf(req) {
+	case "json":
 		out, _ := json.MarshalIndent(data, "", "  ") // these types have no values that fail
 		contentType, body = "application/json", printable.Quote(string(out))+"\n"
-	case format == "" && strings.Contains(req.Header.Get("Accept"), "text/html"):
+	case "html":
 		contentType, body = "text/html; charset=utf-8", view.html()
 	default:
 		contentType, body = "text/plain; charset=utf-8", view.text()
@@ -108,6 +108,22 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(status)
 	_, _ = w.Write([]byte(body))
+}
+
+// formatOf returns "json", "html" or "text". The parameter "format" wins over the Accept header.
+func formatOf(req *http.Request) string {
+	format, accepted := req.URL.Query().Get("format"), req.Header.Get("Accept")
+	switch {
+	case format == "json":
+		return "json"
+	case format != "":
+		return "text"
+	case strings.Contains(accepted, "application/json"):
+		return "json"
+	case strings.Contains(accepted, "text/html"):
+		return "html"
+	}
+	return "text"
 }
 
 // find returns what a request asks for, as data and as a document, and the HTTP status.

@@ -66,10 +66,11 @@ func samplePage() *debugpage.Page {
 	})
 	page.Show(&reporter{debugpage.Controller{Name: "waiting"}}, true)
 	page.Show(&reporter{debugpage.Controller{Name: "replicaset", Workers: 5, Ready: map[int]int{0: 2, -100: 40}, Delayed: 1, Objects: []debugpage.Object{
-		{Name: "default/big", Runs: []debugpage.Run{failed}, NextRun: now.Add(time.Minute)},
-		{Name: "default/clock", Runs: []debugpage.Run{loop}, Loop: "the controller changes status.lastChecked. Remedy: compare before you write."},
+		{Name: "default/big", Runs: []debugpage.Run{failed}, Recent: debugpage.RunCount{Runs: 1, Since: failed.Start}, NextRun: now.Add(time.Minute)},
+		{Name: "default/clock", Runs: []debugpage.Run{loop}, Recent: debugpage.RunCount{Runs: loop.Count, Since: loop.Start},
+			Loop: "the controller changes status.lastChecked. Remedy: compare before you write."},
 		{Name: "default/slow", RunningSince: now.Add(-3 * time.Minute)},
-		{Name: "default/web", Runs: web},
+		{Name: "default/web", Runs: web, Recent: debugpage.RunCount{Runs: 2, Since: now.Add(-4 * time.Minute)}},
 	}}}, true)
 	return page
 }
@@ -212,7 +213,7 @@ func TestSearch(t *testing.T) {
 	}
 	contains(t, words(page, "?q=%22nothing"), "1 of 5 workers busy", "No recorded object")
 	contains(t, get(page, "?q=%22%3Ea", "text/html").Body.String(), `value="&#34;&gt;a"`)
-	contains(t, get(page, "?q=web", "text/html").Body.String(), `href="?q=web&amp;sort=runs"`)
+	contains(t, get(page, "?q=web", "text/html").Body.String(), `href="?q=web&amp;sort=runs#controller:replicaset:1"`)
 }
 
 func TestControlCharacters(t *testing.T) {

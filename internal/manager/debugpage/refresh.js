@@ -14,7 +14,13 @@ function isContentSelected() {
   return !selection.isCollapsed && selection.getRangeAt(0).intersectsNode(document.querySelector('main'))
 }
 
-// Shows a new page, and preserves the focus and the open folds.
+function isInView(element) {
+  const {top, bottom} = element.getBoundingClientRect()
+  return bottom > 0 && top < innerHeight
+}
+
+// Shows a new page, and preserves the focus and the open folds. If the focus was in view, it stays
+// in view.
 function show(page) {
   for (const fold of document.querySelectorAll('details')) {
     page.getElementById(fold.id)?.toggleAttribute('open', fold.open)
@@ -22,6 +28,7 @@ function show(page) {
   const stops = () => [...document.querySelectorAll('main a, main summary')]
   const focused = document.activeElement
   const position = stops().indexOf(focused)
+  const wasInView = isInView(focused)
 
   for (const part of ['main', 'time']) document.querySelector(part).replaceWith(page.querySelector(part))
 
@@ -29,6 +36,7 @@ function show(page) {
     // If the element is gone, the one in its place gets the focus.
     const next = document.getElementById(focused.id) ?? stops()[position] ?? stops().at(-1)
     next?.focus({preventScroll: true})
+    if (next && wasInView && !isInView(next)) next.scrollIntoView({block: 'center'})
   }
 }
 
@@ -40,6 +48,8 @@ async function refresh() {
     return 'The program does not answer. This is its last known state.'
   }
   if (isContentSelected()) return 'The page is paused while text is selected, and may be out of date.'
+  // The browser would drop the click if the link were replaced before the button is released.
+  if (document.querySelector('main:active')) return 'The page is paused during a click, and may be out of date.'
   show(page)
   return ''
 }

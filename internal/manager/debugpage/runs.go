@@ -11,13 +11,15 @@ import (
 	"time"
 )
 
+const causeColumn = "Cause"
+
 // view returns the page of one object, which lists its runs (reconciles), newest first. Unless the
 // query has the parameter "all", similar runs are merged.
 func (o *Object) view(now time.Time, controller string, q query) *document {
 	s := section{
 		facts: []string{"State: " + cmp.Or(o.state(now), "no run is planned") + "."},
 		columns: []column{
-			{title: "Started", width: 12}, {title: "Took", width: 6}, {title: "Cause", width: 36},
+			{title: "Started", width: 12}, {title: "Took", width: 6}, {title: causeColumn, width: 36},
 			{title: "Wrote", width: 24}, {title: "Result", width: 14},
 		},
 	}
@@ -63,7 +65,8 @@ func hasFold(r row) bool { return strings.Contains(strings.Join(r.cells, ""), fo
 
 // row returns the table row for r. object is the name of the reconciled object.
 func (r *Run) row(now time.Time, object string) row {
-	causes, writes := causeLines(r.Causes, object), writeLines(r.Writes, object)
+	causes, editLines := causeLines(r.Causes, object)
+	writes := writeLines(r.Writes, object)
 	if r.DroppedWrites > 0 {
 		writes = append(writes, "and "+counted(r.DroppedWrites, "dropped write"))
 	}
@@ -77,6 +80,7 @@ func (r *Run) row(now time.Time, object string) row {
 	tableRow := row{
 		id:      fmt.Sprint(r.Start.UnixNano()),
 		problem: r.Error != "",
+		bold:    map[string][]int{causeColumn: editLines},
 		cells: []string{
 			clock(now, r.Start),
 			rounded(r.Took.Duration),
@@ -117,8 +121,9 @@ func roundedResult(result string) string {
 // foldWithin is the longest pause between two runs that are folded into one row.
 const foldWithin = time.Minute
 
-// folded shortens an object's history by merging runs that closely follow each other, wrote nothing
-// and had the same outcome. A merged run shows the longest of their durations and all their causes.
+// folded shortens an object's history by merging routine runs that closely follow each other, and
+// had the same writes and the same outcome. A merged run shows the longest of their durations and
+// all their causes.
 func folded(runs []Run) (result []Run) {
 	for _, r := range runs {
 		last := len(result) - 1
@@ -137,9 +142,10 @@ func folded(runs []Run) (result []Run) {
 
 // canAbsorb reports whether the next run can be folded into the row of r.
 func (r *Run) canAbsorb(next *Run) bool {
-	areQuiet := len(r.Writes)+len(next.Writes) == 0 && !r.Notable && !next.Notable
+	areRoutine := !r.Notable && !next.Notable
 	areAdjacent := next.DroppedBefore == 0 && next.Start.Sub(r.Last) < foldWithin
-	return areQuiet && areAdjacent && r.Result == next.Result && r.Error == next.Error && r.Waiting == next.Waiting
+	endedAlike := r.Result == next.Result && r.Error == next.Error && r.Waiting == next.Waiting
+	return areRoutine && areAdjacent && endedAlike && slices.Equal(r.Writes, next.Writes)
 }
 
 // distinct returns causes without repetitions.

@@ -45,8 +45,8 @@ func (c *Controller) view(now time.Time, q query) *document {
 // section shows a controller and its objects. If short is set, it shows only the first ones, and
 // only counts the deleted ones that need no attention.
 func (c *Controller) section(now time.Time, q query, short bool) section {
-	by := orderOf(q)
-	s := section{title: c.Name, link: q.link(Path + c.Name), columns: objectColumns(q, by)}
+	by, reversed := orderOf(q)
+	s := section{title: c.Name, link: q.link(Path + c.Name), columns: objectColumns(q), reversed: reversed}
 	if c.Workers == 0 {
 		s.facts = []string{"Not started: it waits for leadership or for the start of the manager."}
 		return s
@@ -84,7 +84,7 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 		s.facts = append(s.facts, c.droppedFact())
 	}
 	if len(s.rows) > 1 {
-		s.facts = append(s.facts, "Order: "+orders[by]+".")
+		s.facts = append(s.facts, orderFact(by, reversed))
 	}
 	s.rank(short, s.link)
 	if deleted > 0 {
@@ -99,6 +99,9 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 // rank sorts the rows. If short is set, a link replaces all but the first ones.
 func (s *section) rank(short bool, link string) {
 	slices.SortStableFunc(s.rows, func(a, b row) int { return cmp.Or(b.tier-a.tier, cmp.Compare(b.rank, a.rank)) })
+	if s.reversed {
+		slices.Reverse(s.rows)
+	}
 	if more := len(s.rows) - topObjects; short && more > 0 {
 		s.rows, s.more, s.moreLink = s.rows[:topObjects], fmt.Sprintf("and %d more", more), link
 	}
@@ -112,18 +115,20 @@ func (o *Object) failed() string {
 	return ""
 }
 
+// activity says what the controller is doing with o, or how the latest run ended and what follows.
 func (o *Object) activity(now time.Time) string {
+	outcome := cmp.Or(o.failed(), o.waitingState())
 	switch {
 	case o.Loop != "":
 		return "in a loop"
 	case !o.RunningSince.IsZero():
 		return "running for " + rounded(now.Sub(o.RunningSince))
 	case o.NextRun.After(now):
-		return strings.TrimPrefix(cmp.Or(o.failed(), o.waitingState())+", next run in "+duration.HumanDuration(o.NextRun.Sub(now)), ", ")
+		return strings.TrimPrefix(outcome+", next run in "+duration.HumanDuration(o.NextRun.Sub(now)), ", ")
 	case !o.NextRun.IsZero():
-		return "waits for a worker"
+		return strings.TrimPrefix(outcome+", waits for a worker", ", ")
 	}
-	return cmp.Or(o.failed(), o.waitingState())
+	return outcome
 }
 
 // counted returns a number with its noun, such as "1 run" or "2 runs".

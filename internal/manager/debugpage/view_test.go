@@ -220,7 +220,7 @@ func TestOrderOfObjects(t *testing.T) {
 			want: []string{"ns/spinning", "ns/running", "ns/failed", "ns/delayed", "ns/busy", "ns/aged"},
 		},
 		{
-			name:  "sorting by runs uses their rate, not their total",
+			name:  "sorting by runs uses the recent ones, not their total",
 			query: "?sort=runs",
 			want:  []string{"ns/busy", "ns/delayed", "ns/failed", "ns/running", "ns/spinning", "ns/aged"},
 		},
@@ -231,16 +231,22 @@ func TestOrderOfObjects(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				// Ties are broken by name, so these names sort against the default order.
 				now := time.Now()
-				page := pageOf([]debugpage.Object{
+				objects := []debugpage.Object{
 					{Name: "ns/aged", Runs: []debugpage.Run{{Start: now.Add(-time.Hour), Last: now.Add(-time.Hour), Count: 100}}},
 					{Name: "ns/busy", Runs: []debugpage.Run{{Start: now, Count: 5}}},
 					{Name: "ns/delayed", Runs: []debugpage.Run{{Start: now, Count: 4, Waiting: "Busy: try later"}}},
 					{Name: "ns/failed", Runs: []debugpage.Run{{Start: now, Count: 3, Result: "error", Error: "timeout"}}},
 					{Name: "ns/running", Runs: []debugpage.Run{{Start: now, Count: 2}}, RunningSince: now},
 					{Name: "ns/spinning", Runs: []debugpage.Run{{Start: now, Count: 1}}, Loop: "it changes its own status"},
-				}...)
+				}
+				for i, o := range objects {
+					objects[i].Total = debugpage.RunCount{Runs: o.Runs[0].Count, Since: o.Runs[0].Start}
+					if o.Runs[0].Start.Equal(now) {
+						objects[i].Recent = objects[i].Total
+					}
+				}
 
-				got := words(page, controllerPath+tc.query)
+				got := words(pageOf(objects...), controllerPath+tc.query)
 
 				// Skip the summary above the table, which repeats some of the names.
 				_, table, _ := strings.Cut(got, "LAST RUN")
@@ -336,7 +342,7 @@ func TestSummaryCoversAllControllers(t *testing.T) {
 	})
 }
 
-// An object's page merges consecutive runs into one row if they wrote nothing and had the same
+// An object's page merges consecutive runs into one row if they had the same writes and the same
 // outcome. Whenever it hides something in this way, it links to the full list.
 func TestOnlyRunsThatEndedAlikeAreOne(t *testing.T) {
 	const (
@@ -352,7 +358,7 @@ func TestOnlyRunsThatEndedAlikeAreOne(t *testing.T) {
 		{name: "a run that failed is not merged", run: debugpage.Run{Error: "timeout"}},
 		{name: "a run that waits is not merged", run: debugpage.Run{Waiting: "Busy: try later"}},
 		{name: "a notable run is not merged", run: debugpage.Run{Notable: true}},
-		{name: "a run that wrote is not merged", run: debugpage.Run{Writes: []debugpage.Write{{}}}},
+		{name: "a run with other writes is not merged", run: debugpage.Run{Writes: []debugpage.Write{{}}}},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
@@ -384,6 +390,18 @@ func TestOnlyRunsThatEndedAlikeAreOne(t *testing.T) {
 			"and 3 more runs like this one, the last at Jan 1 00:01",
 			fullListLink,
 		)
+	})
+
+	t.Run("routine runs with the same write are merged", func(t *testing.T) {
+		after := func(pod string) debugpage.Run {
+			status := debugpage.Write{Verb: "patch", Kind: "Site", SubResource: "status", Object: "web", Count: 1}
+			return run(time.Now(), 0, "done", []debugpage.Cause{{Event: "updated", Kind: "Pod", Object: pod}}, status)
+		}
+		page := pageOf(debugpage.Object{Name: "web", Runs: []debugpage.Run{after("p"), after("q")}})
+
+		got := words(page, objectPath)
+
+		containsInSequence(t, got, "updated Pod p, q", "patch Site/status", "done", "and 1 more run like this one")
 	})
 
 	t.Run("the full list does not link to itself", func(t *testing.T) {

@@ -7,7 +7,6 @@ package debugpage_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -168,7 +167,7 @@ func TestPageInBrowser(t *testing.T) {
 
 // screenshots saves pictures for a human to look at, if go test has -artifacts.
 func screenshots(t *testing.T, browser, address string) {
-	if wanted := flag.Lookup("test.artifacts"); wanted == nil || wanted.Value.String() != "true" {
+	if !wantsArtifacts() {
 		return
 	}
 	for name, path := range map[string]string{"overview": "", "object": "clock/default/web"} {

@@ -6,9 +6,11 @@ package debugpage_test
 import (
 	"bufio"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -160,4 +162,57 @@ func (c *chromium) tabTo(t *testing.T, condition string) {
 		}
 	}
 	t.Fatalf("the Tab key reaches no element with %s", condition)
+}
+
+// resize gives the window a width, and a height of 600 pixels.
+func (c *chromium) resize(t *testing.T, width int) {
+	t.Helper()
+	c.call(t, "Emulation.setDeviceMetricsOverride", params{"width": width, "height": 600, "deviceScaleFactor": 1, "mobile": false})
+}
+
+// isInView reports whether the element that a JavaScript expression returns is visible in the window.
+func (c *chromium) isInView(t *testing.T, element string) bool {
+	t.Helper()
+	return c.eval(t, "(r => r.height > 0 && r.top >= 0 && r.bottom <= innerHeight)("+element+".getBoundingClientRect())") == "true"
+}
+
+// press scrolls to an element, and presses the mouse button on it until release is called.
+func (c *chromium) press(t *testing.T, element string) (release func()) {
+	t.Helper()
+	c.eval(t, element+".scrollIntoView({block: 'nearest'})")
+	var box struct{ X, Y, Width, Height float64 }
+	must(t, json.Unmarshal([]byte(c.eval(t, "JSON.stringify("+element+".getBoundingClientRect())")), &box))
+	if box.Width == 0 {
+		t.Fatalf("%s is hidden", element)
+	}
+
+	send := func(event string) {
+		c.call(t, "Input.dispatchMouseEvent", params{
+			"type": event, "x": box.X + box.Width/2, "y": box.Y + box.Height/2, "button": "left", "clickCount": 1,
+		})
+	}
+	send("mousePressed")
+	return func() { send("mouseReleased") }
+}
+
+func (c *chromium) click(t *testing.T, element string) {
+	t.Helper()
+	release := c.press(t, element)
+	release()
+}
+
+// screenshot saves a picture of the window for a human to look at, if go test has -artifacts.
+func (c *chromium) screenshot(t *testing.T, name string) {
+	t.Helper()
+	if !wantsArtifacts() {
+		return
+	}
+	var picture struct{ Data []byte }
+	must(t, json.Unmarshal(c.call(t, "Page.captureScreenshot", params{}), &picture))
+	must(t, os.WriteFile(filepath.Join(t.ArtifactDir(), name+".png"), picture.Data, 0o600))
+}
+
+func wantsArtifacts() bool {
+	wanted := flag.Lookup("test.artifacts")
+	return wanted != nil && wanted.Value.String() == "true"
 }

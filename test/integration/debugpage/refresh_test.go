@@ -19,10 +19,14 @@ import (
 const visibleText = "document.body.innerText"
 
 // A program serves the debug page of the controller "sites", which has the objects web-00 to
-// web-14. The flags change its state.
+// web-14, unless a test changes their number. The flags change its state.
 type program struct {
 	url string
 
+	objects atomic.Int32
+	failing atomic.Int32 // so many of the last objects have failed
+
+	edited  atomic.Bool // the last object has had the latest run
 	fails   atomic.Bool // the latest run of web-00 has failed
 	dropped atomic.Bool // the record of web-00 is gone
 	hangs   atomic.Bool // no request gets an answer
@@ -31,6 +35,7 @@ type program struct {
 
 func startProgram(t *testing.T) *program {
 	p := &program{started: time.Now()}
+	p.objects.Store(15)
 	page := debugpage.New(func() debugpage.Process {
 		return debugpage.Process{Cache: []cache.KindContents{{Kind: "Site", Form: "typed", Synced: true}}}
 	})
@@ -53,15 +58,22 @@ func startProgram(t *testing.T) *program {
 
 func (p *program) State() debugpage.Controller {
 	c := debugpage.Controller{Name: "sites", Workers: 1}
-	for i := range 15 {
+	for i := range p.objects.Load() {
 		name := fmt.Sprintf("default/web-%02d", i)
 		fields := []string{"metadata.annotations[example.com/last-applied-configuration]", "spec.image", "spec.replicas"}
-		c.Objects = append(c.Objects, debugpage.Object{Name: name, Runs: []debugpage.Run{{
+		count := debugpage.RunCount{Runs: 1, Since: p.started}
+		c.Objects = append(c.Objects, debugpage.Object{Name: name, Total: count, Runs: []debugpage.Run{{
 			Start: p.started, Last: p.started, Count: 1, Result: "done",
 			Causes: []debugpage.Cause{{Event: "updated", Kind: "Site", Object: name, Fields: fields, Count: 1}},
 		}}})
 	}
 
+	for _, o := range c.Objects[len(c.Objects)-int(p.failing.Load()):] {
+		o.Runs[0].Result, o.Runs[0].Error = "error", "the disk is full"
+	}
+	if p.edited.Load() {
+		c.Objects[len(c.Objects)-1].Runs[0].Last = p.started.Add(time.Millisecond)
+	}
 	if p.fails.Load() {
 		c.Objects[0].Runs[0].Result, c.Objects[0].Runs[0].Error = "error", "the disk is full"
 	}
@@ -177,7 +189,7 @@ func TestTablesAreReadableAtEachWidth(t *testing.T) {
 	for _, path := range []string{"", "sites?sort=slowest", "sites/default/web-00"} {
 		browser.open(t, p.url+path)
 		for _, width := range []int{360, 640, 641, 700, 770, 900, 1200} {
-			browser.call(t, "Emulation.setDeviceMetricsOverride", params{"width": width, "height": 600, "deviceScaleFactor": 1, "mobile": false})
+			browser.resize(t, width)
 
 			expect.Equal(t, fmt.Sprintf("overflowing elements of %q at %d pixels", path, width), browser.eval(t, overflowing), "")
 		}

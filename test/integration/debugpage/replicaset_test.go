@@ -233,3 +233,36 @@ func TestPageHasTheWholeErrorOfARefusedPod(t *testing.T) {
 	}
 	expect.Contains(t, "page", e.show(rs, ""), "create Pod web-*")
 }
+
+// A person's edit of a pod stays on the page, and stands out from what the scheduler and the kubelet
+// do to the other pods.
+func TestEditOfAPodStandsOut(t *testing.T) {
+	e := startExample(t)
+	rs := e.create(t, "edited", nil, 3)
+	pod := &e.awaitPods(t, rs, 3)[0]
+	e.awaitStatus(t, rs)
+
+	must(t, e.user.Patch(t.Context(), pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"note":"a"}}}`))))
+	harness.Within(t, patience, "the edit is recorded", func() bool { return strings.Contains(e.show(rs, ""), "metadata.annotations") })
+	for _, replicas := range []int{40, 3} {
+		e.scale(t, rs, replicas)
+		e.awaitPods(t, rs, replicas)
+		e.awaitStatus(t, rs)
+	}
+
+	server := httptest.NewServer(e.page)
+	defer server.Close()
+	browser := startChromium(t)
+	browser.open(t, server.URL+debugpage.Path+"replicaset/edited/web")
+	browser.screenshot(t, "runs")
+
+	const boldCauses = `[...document.querySelectorAll('td[data-column=Cause] span')]
+		.filter(e => getComputedStyle(e).fontWeight > 500).map(e => e.innerText).join('\n')`
+	// If the ReplicaSet was created before the controller had listed it, its first cause is "start".
+	got := strings.TrimSuffix(browser.eval(t, boldCauses), "\ncreated ReplicaSet")
+	expect.Equal(t, "bold causes", strings.Split(got, "\n"), []string{
+		"updated ReplicaSet: spec.replicas",
+		"updated ReplicaSet: spec.replicas",
+		"updated Pod " + pod.Name + ": metadata.annotations",
+	})
+}
