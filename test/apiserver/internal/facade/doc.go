@@ -7,6 +7,4 @@
 //
 // All other requests are refused and recorded (see Unexpected), and then a test fails. So if a new version of Kubernetes sends more
 // requests to etcd, that test finds it.
-//
-// Programs rarely need this package: package server uses it.
 package facade

@@ -6,6 +6,4 @@
 // without a data folder has new ones each time.
 //
 // All keys are ECDSA P-256, because creating an RSA key can take half a second.
-//
-// Programs rarely need this package: package server uses it.
 package identity
