@@ -50,6 +50,7 @@ type chromium struct {
 	reader            *bufio.Reader
 	lastID            int
 	session           string // of the tab
+	loads             int    // the pages that have finished loading
 }
 
 type params map[string]any
@@ -78,6 +79,7 @@ func startChromium(t *testing.T) *chromium {
 	must(t, json.Unmarshal(c.call(t, "Target.createTarget", params{"url": "about:blank"}), &tab))
 	must(t, json.Unmarshal(c.call(t, "Target.attachToTarget", params{"targetId": tab.TargetID, "flatten": true}), &tab))
 	c.session = tab.SessionID
+	c.call(t, "Page.enable", params{})
 	return c
 }
 
@@ -99,12 +101,16 @@ func (c *chromium) call(t *testing.T, method string, p params) json.RawMessage {
 		must(t, err)
 		var answer struct {
 			ID            int
+			Method        string // of an event
 			Result, Error json.RawMessage
 		}
 		must(t, json.Unmarshal(message[:len(message)-1], &answer))
 
 		if answer.Error != nil {
 			t.Fatalf("%s: %s", method, answer.Error)
+		}
+		if answer.Method == "Page.loadEventFired" {
+			c.loads++
 		}
 		if answer.ID == c.lastID { // otherwise it is an event
 			return answer.Result
@@ -195,10 +201,22 @@ func (c *chromium) press(t *testing.T, element string) (release func()) {
 	return func() { send("mouseReleased") }
 }
 
-func (c *chromium) click(t *testing.T, element string) {
+// follow clicks an element, and waits for the page that it opens.
+func (c *chromium) follow(t *testing.T, element string) {
 	t.Helper()
-	release := c.press(t, element)
-	release()
+	c.navigateBy(t, c.press(t, element))
+}
+
+// navigateBy waits until an action has loaded another page. It evaluates nothing in the meantime,
+// because an evaluation fails if its page is replaced.
+func (c *chromium) navigateBy(t *testing.T, action func()) {
+	t.Helper()
+	before := c.loads
+	action()
+	harness.Within(t, patience, "another page has loaded", func() bool {
+		c.call(t, "Browser.getVersion", params{}) // reads the events
+		return c.loads > before
+	})
 }
 
 // screenshot saves a picture of the window for a human to look at, if go test has -artifacts.

@@ -20,11 +20,7 @@ func link(text string) string {
 // firstRow is the name in the first row of the table that can be sorted.
 const firstRow = "document.querySelector('table:has(th a) td')?.textContent"
 
-// awaitOrder waits until a page with the given value of the parameter "sort" has loaded.
-func (c *chromium) awaitOrder(t *testing.T, order string) {
-	t.Helper()
-	c.await(t, "`(${new URLSearchParams(location.search).get('sort')}) ${document.readyState}`", "("+order+") complete")
-}
+const sortParameter = "new URLSearchParams(location.search).get('sort')"
 
 func TestSorting(t *testing.T) {
 	browser := startChromium(t)
@@ -34,12 +30,12 @@ func TestSorting(t *testing.T) {
 			browser.resize(t, width)
 			browser.open(t, startProgram(t).url+"sites")
 
-			browser.click(t, link("Object"))
-			browser.awaitOrder(t, "name")
+			browser.follow(t, link("Object"))
+			expect.Equal(t, "order", browser.eval(t, sortParameter), "name")
 			expect.Equal(t, "first row", browser.eval(t, firstRow), "default/web-00")
 
-			browser.click(t, link("Object"))
-			browser.awaitOrder(t, "-name")
+			browser.follow(t, link("Object"))
+			expect.Equal(t, "order", browser.eval(t, sortParameter), "-name")
 			expect.Equal(t, "first row after two clicks", browser.eval(t, firstRow), "default/web-14")
 			expect.Equal(t, "aria-sort", browser.eval(t, link("Object")+".parentElement.ariaSort"), "descending")
 			browser.screenshot(t, "reversed")
@@ -49,11 +45,11 @@ func TestSorting(t *testing.T) {
 	t.Run("a search keeps the order", func(t *testing.T) {
 		browser.open(t, startProgram(t).url+"sites?sort=-name")
 
-		browser.click(t, "document.querySelector('input[type=search]')")
+		browser.tabTo(t, "e.name == 'q'")
 		browser.call(t, "Input.insertText", params{"text": "web-0"})
-		browser.click(t, "document.querySelector('button')")
+		browser.follow(t, "document.querySelector('button')")
 
-		browser.await(t, "location.search + ' ' + document.readyState", "q=web-0&sort=-name complete")
+		expect.Equal(t, "query", browser.eval(t, "location.search"), "?q=web-0&sort=-name")
 		expect.Equal(t, "first row", browser.eval(t, firstRow), "default/web-09")
 	})
 
@@ -62,9 +58,9 @@ func TestSorting(t *testing.T) {
 		p.failing.Store(12)
 		browser.open(t, p.url+"sites")
 
-		browser.click(t, link("Runs"))
+		browser.follow(t, link("Runs"))
 
-		browser.awaitOrder(t, "runs")
+		expect.Equal(t, "order", browser.eval(t, sortParameter), "runs")
 		browser.awaitRefresh(t)
 		expect.Equal(t, "the heading is in view", browser.isInView(t, link("Runs")), true)
 		expect.Equal(t, "the first row is in view", browser.isInView(t, "document.querySelector('table:has(th a) td')"), true)
@@ -80,9 +76,9 @@ func TestClickThatSpansARefreshOpensTheLink(t *testing.T) {
 	release := browser.press(t, link("default/web-01"))
 	browser.eval(t, "window.before = document.querySelector('main')")
 	browser.await(t, "!before.isConnected || notice.innerText != ''", "true") // a refresh was due
-	release()
+	browser.navigateBy(t, release)
 
-	browser.await(t, "document.title", "sites default/web-01")
+	expect.Equal(t, "title", browser.eval(t, "document.title"), "sites default/web-01")
 }
 
 func TestViewFollowsTheFocus(t *testing.T) {
