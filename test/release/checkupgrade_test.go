@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -48,6 +49,60 @@ func TestCheckUpgradeOfStatefulProject(t *testing.T) {
 
 	t.Run("new and promoted version", func(t *testing.T) {
 		shell(t, dir, "../wherry add version Ledger v1; ../wherry promote Ledger v1")
+
+		project.mustPass(t)
+	})
+}
+
+// The generated upgrade test waits for the first tag, and then finds a kind that has left Kinds. The
+// tests' own process is kept from other machines.
+func TestGeneratedUpgradeTest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building a project and starting a cluster for each case takes minutes")
+	}
+	t.Parallel()
+	dir := newProject(t, "web", "--module example.com/web --group web.example.com --kind Website")
+	project := upgradeProject{dir: dir, testDir: "./test/e2e", test: "TestUpgradeFromTag", cache: t.TempDir()}
+
+	t.Run("before the first tag", func(t *testing.T) {
+		output, err := project.run(t, "")
+
+		must(t, err)
+		contains(t, output, "--- SKIP: TestUpgradeFromTag", "is waiting for the first release")
+		checkout := parseJobSteps(t, read(t, filepath.Join(dir, ".github/workflows/test.yml")), "test")[0]
+		equal(t, "fetch-depth of the workflow", checkout.With["fetch-depth"], "0")
+	})
+	t.Run("lookup in a test", func(t *testing.T) {
+		file := filepath.Join(dir, "test/e2e/lookup_test.go")
+		write(t, file, read(t, "testdata/checkupgrade/lookup_test.go"))
+		defer func() { must(t, os.Remove(file)) }()
+		lookup := project
+		lookup.test = "TestLookup"
+
+		output, err := lookup.run(t, "")
+
+		must(t, err)
+		contains(t, output, "the tests may not reach")
+	})
+
+	mustGit(t, dir, "tag", "v1.2.0")
+	t.Run("new external kind with new flags", func(t *testing.T) {
+		shell(t, dir, "../wherry add kind Mailbox --template external")
+
+		contains(t, project.mustPass(t), "does not get the flag --provider-url", "compared 1 of the test's objects")
+	})
+
+	tagAll(t, dir, "v1.3.0")
+	t.Run("kind has left Kinds", func(t *testing.T) {
+		replaceIn(t, controllerFile(dir, "website"), "&corev1.ServiceList{}", "", ", desiredService(obj)", "")
+
+		output := project.mustFail(t, "")
+
+		contains(t, output, "from the release v1.3.0", "compared 2 of the test's objects", `"Service default/website-sample: abandoned"`)
+	})
+	t.Run("that is accepted", func(t *testing.T) {
+		const accepted = `"v1.2.0": {"stale"}, "v1.3.0": {"Service default/website-sample: abandoned"},`
+		insertAfter(t, filepath.Join(dir, "test/e2e/e2e_test.go"), "accepted := map[string][]string{", accepted)
 
 		project.mustPass(t)
 	})
@@ -124,9 +179,10 @@ func tagAll(t *testing.T, dir, tag string) {
 	mustGit(t, dir, "tag", tag)
 }
 
-// An upgradeProject has a test named TestUpgrade.
+// An upgradeProject has a test of its upgrade.
 type upgradeProject struct {
 	dir, testDir string
+	test         string // the default is TestUpgrade
 	sample       string // the object for the test, in YAML
 	cache        string // receives the copies of the releases
 }
@@ -146,7 +202,7 @@ func (p upgradeProject) run(t *testing.T, release string) (string, error) {
 	gitDir := migratedProject{dir: mustGit(t, p.dir, "rev-parse", "--absolute-git-dir")}
 	checksums := gitDir.checksums(t)
 
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-timeout=20m", "-run=^TestUpgrade$", p.testDir)
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-timeout=20m", "-run=^"+cmp.Or(p.test, "TestUpgrade")+"$", p.testDir)
 	cmd.Dir, cmd.WaitDelay = p.dir, 10*time.Second
 	cmd.Env = append(os.Environ(), "RELEASE="+release, "SAMPLE="+p.sample,
 		"PATH="+pathWithTools(t), "KUBECONFIG="+os.DevNull, "XDG_CACHE_HOME="+p.cache, "GOCACHE="+goEnv(t, "GOCACHE"))

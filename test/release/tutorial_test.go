@@ -32,7 +32,7 @@ func TestTutorial(t *testing.T) {
 		text:   read(t, "testdata/tutorial/older_test.go"),
 	}
 	runTest := step{text: "go test -vet=off ./internal/webhook/v1alpha1\n", output: "ok ...\n"}
-	noWarnings := step{text: "cat bin/warnings.txt; test ! -s bin/warnings.txt\n"}
+	noWarnings := step{text: "! grep -v '^TestUpgradeFromTag is waiting for the first release' bin/warnings.txt\n"}
 	followPage(t, "docs/tutorial.md", addTest, runTest, noWarnings)
 }
 

@@ -79,7 +79,25 @@ func addFromTemplate(p *project.Project, v project.Values, template string) (res
 	}
 	advice, err := add(p, v)
 	result.Advice = []string{advice}
+	if err == nil && template == externalTemplate {
+		err = giveProviderToUpgradeTest(p)
+	}
 	return result, err
+}
+
+// giveProviderToUpgradeTest connects the operator in TestUpgradeFromTag to the fake provider, without
+// which an external kind's sample would never become ready. It leaves an edited test alone.
+func giveProviderToUpgradeTest(p *project.Project) error {
+	const name, next = "test/e2e/e2e_test.go", "\n\toperator.CheckUpgrade(t, operator.CreateSamples(t)"
+	text, err := p.Files.Read(name)
+	if err != nil {
+		return err
+	}
+
+	if before, after, found := strings.Cut(string(text), "operator := start(t)"+next); found {
+		p.Files.Write(name, []byte(before+"operator, _ := startWithProvider(t)"+next+after))
+	}
+	return nil
 }
 
 // firstKind returns the command that would add the project's first kind to a project without one.
