@@ -158,12 +158,15 @@ func TestKindIsLookedUpAgainAfter404(t *testing.T) {
 	c := s.client(Options{})
 	obj := &unstructured.Unstructured{}
 	obj.SetGroupVersionKind(widgetKind)
-	s.respond("GET /apis/example.com/v1/namespaces/a/widgets/w", &reply{code: 404, header: http.Header{"Content-Type": {"text/plain"}}, body: []byte("404 page not found\n")})
-	if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "w"}, obj); !apierrors.IsNotFound(err) {
+	if _, err := c.RESTMapper().RESTMapping(widgetKind.GroupKind(), widgetKind.Version); err != nil {
 		t.Fatal(err)
 	}
 	// The CRD was created again, cluster-scoped and with another resource name.
 	s.respond("GET /apis/example.com/v1", object(200, metav1.APIResourceList{APIResources: []metav1.APIResource{{Name: "gadgets", Kind: "Widget"}}}))
+	s.respond("GET /apis/example.com/v1/namespaces/a/widgets/w", &reply{code: 404, header: http.Header{"Content-Type": {"text/plain"}}, body: []byte("404 page not found\n")})
+	if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "w"}, obj); !apierrors.IsNotFound(err) {
+		t.Fatal(err)
+	}
 	s.respond("GET /apis/example.com/v1/gadgets/w", object(200, map[string]any{"apiVersion": "example.com/v1", "kind": "Widget", "metadata": map[string]any{"name": "w"}}))
 	obj.SetGroupVersionKind(widgetKind)
 	if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "w"}, obj); err != nil || obj.GetName() != "w" {

@@ -18,7 +18,7 @@ func TestDeniedDeleteAllOfGetsNoHint(t *testing.T) {
 	denialErr := apierrors.NewNotFound(schema.GroupResource{Resource: "secrets"}, "policy")
 	denialErr.ErrStatus.Message = message
 
-	err := new(requestSender).addHint(&request{verb: VerbDeleteAllOf}, &resource{}, denialErr)
+	err := new(requestSender).addHint(t.Context(), &request{verb: VerbDeleteAllOf}, &resource{}, denialErr)
 
 	expect.Equal(t, "error", err.Error(), message)
 }

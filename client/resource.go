@@ -129,6 +129,33 @@ func (r *resourceCache) doubt(missing *resource) {
 	missing.doubted.Store(true)
 }
 
+// checkVersion returns a NoMatch error if the server no longer serves the kind of missing in that
+// version, but does in another. It returns nil if discovery cannot tell. Call it after doubt.
+func (r *resourceCache) checkVersion(ctx context.Context, missing *resource) error {
+	kind, noMatch := missing.kind, missing.noMatch
+	if noMatch == nil {
+		// Don't wait long, because some servers answer like this for every object that does not exist.
+		ctx, cancel := context.WithTimeout(ctx, maxDoubt)
+		defer cancel()
+		if _, noMatch = restmapping.Lookup(ctx, r.mapper, kind); !meta.IsNoMatchError(noMatch) {
+			return nil
+		}
+	}
+
+	anyVersion := kind.GroupKind().WithVersion("")
+	other, err := restmapping.Lookup(ctx, r.mapper, anyVersion)
+	if err == nil {
+		// The mapper may remember that version from before the whole kind was removed.
+		meta.MaybeResetRESTMapper(r.mapper)
+		other, err = restmapping.Lookup(ctx, r.mapper, anyVersion)
+	}
+	if err != nil || other.GroupVersionKind.Version == kind.Version {
+		return nil
+	}
+	return fmt.Errorf("%w: the server does not serve %s in %s, so use %s",
+		noMatch, kind.Kind, kind.GroupVersion(), other.GroupVersionKind.GroupVersion())
+}
+
 // lookupFailed adds the request to an error of find. A NoMatch error stays as it is, because programs assert its type.
 func (r *request) lookupFailed(err error) error {
 	if meta.IsNoMatchError(err) {

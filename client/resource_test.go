@@ -84,8 +84,8 @@ func (m *countingMapper) RESTMapping(kind schema.GroupKind, versions ...string) 
 }
 
 // Each case makes three Gets, and the first and the third receive the response under test. A 404
-// that names no object resets the mapper both times, and makes the second Get repeat the lookup.
-// The third Get does not repeat it, even if it has failed.
+// that names no object resets the mapper and checks the version both times, and makes the second Get
+// repeat the lookup. The third Get does not repeat it, even if it has failed.
 func TestKindIsLookedUpAgainOnceAndOnlyAfterA404ForItsPath(t *testing.T) {
 	notFound := func(details string) *reply {
 		status := `{"kind":"Status","apiVersion":"v1","status":"Failure","code":404,"details":` + details + `}`
@@ -98,9 +98,9 @@ func TestKindIsLookedUpAgainOnceAndOnlyAfterA404ForItsPath(t *testing.T) {
 	}{
 		"404 for the object":     {response: objectNotFound, wantResets: 0, wantLookups: 1},
 		"403":                    {response: textReply(403), wantResets: 0, wantLookups: 1},
-		"404 in plain text":      {response: textReply(404), wantResets: 2, wantLookups: 2},
-		"404 with empty details": {response: notFound("{}"), wantResets: 2, wantLookups: 2},
-		"404 without details":    {response: notFound("null"), wantResets: 2, wantLookups: 2},
+		"404 in plain text":      {response: textReply(404), wantResets: 2, wantLookups: 4},
+		"404 with empty details": {response: notFound("{}"), wantResets: 2, wantLookups: 4},
+		"404 without details":    {response: notFound("null"), wantResets: 2, wantLookups: 4},
 	}
 	for name, tc := range tests {
 		for _, laterLookupErr := range []error{nil, errInjected} {

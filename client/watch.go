@@ -59,7 +59,7 @@ func (f *formClient) watch(ctx context.Context, item schema.GroupVersionKind, li
 	req.accept = accept
 	events, err := resource.restRequest(client, req).Watch(ctx)
 	if status := (*apierrors.StatusError)(nil); errors.As(err, &status) {
-		return nil, f.sender.addHint(req, resource, status)
+		return nil, f.sender.addHint(ctx, req, resource, status)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", req, err)
