@@ -44,12 +44,19 @@ import (
 // or an overlong message, a later reconcile would miss a note kept there and repeat the action.
 // Keep the note in a dedicated field or in a valid condition.
 //
-// If the note is the object's first condition, set Ready=False along with it, or a parent may
-// conclude that the object is ready.
+// If the note is the object's first condition, set Ready=False along with it, or the object no
+// longer holds back its parent's later stages. Status takes a Ready=False that SaveStatus has stored
+// for progress, and still reports Ready=True if the work then returns nil.
 func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
 	err := saveWholeStatus(ctx, c, obj)
-	if !apiutil.IsNil(obj) {
-		callsFor(ctx, obj).lastSaveFailed.Store(err != nil)
+	if apiutil.IsNil(obj) {
+		return err
+	}
+
+	calls := callsFor(ctx, obj)
+	calls.lastSaveFailed.Store(err != nil)
+	if err == nil {
+		calls.saved.add(*conditionsOf(obj)...)
 	}
 	return err
 }
