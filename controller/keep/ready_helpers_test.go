@@ -112,14 +112,14 @@ type readinessCases map[string]struct {
 }
 
 // checkReadiness runs the cases for objects of one kind, both unstructured and typed.
-func checkReadiness(t *testing.T, kind, namespace string, cases readinessCases) {
+func checkReadiness(t *testing.T, kind, namespace string, cases readinessCases, rules ...keep.Rule) {
 	for name, tc := range cases {
 		t.Run(kind+"/"+name, func(t *testing.T) {
 			obj := objectAtGeneration2(t, kind, tc.spec, tc.status)
 			obj.SetNamespace(namespace)
 
 			for _, form := range unstructuredAndTyped(t, obj) {
-				expect.Equal(t, fmt.Sprintf("readiness as %T", form), readinessOf(form), tc.want)
+				expect.Equal(t, fmt.Sprintf("readiness as %T", form), readinessOf(keep.With(form, rules...)), tc.want)
 			}
 		})
 	}

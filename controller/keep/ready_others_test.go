@@ -21,6 +21,13 @@ func wantForStatus(t *testing.T, status string, want readiness) {
 	expect.Equal(t, status, readinessOf(customResourceWithStatus(t, status)), want)
 }
 
+// wantGuess is like wantForStatus, but with the NoStatus rule, which requires no sign of readiness
+// and so leaves the verdict to the guess.
+func wantGuess(t *testing.T, status string, want readiness) {
+	t.Helper()
+	expect.Equal(t, status, readinessOf(keep.With(customResourceWithStatus(t, status), keep.NoStatus)), want)
+}
+
 // A condition signals a failure if a bad state is True, or a good state is False.
 func TestFailuresUnderOtherNames(t *testing.T) {
 	for _, condition := range []string{
@@ -65,7 +72,7 @@ func TestConditionsThatSignalNoFailure(t *testing.T) {
 		"overruled by Ready":         {"Ready=True", "Degraded=True", "Healthy=False"},
 		"overruled by Available":     {"Available=True", "BackupFailed=True"},
 	} {
-		t.Run(name, func(t *testing.T) { wantForStatus(t, conditionsYAML(conditions...), isReady) })
+		t.Run(name, func(t *testing.T) { wantGuess(t, conditionsYAML(conditions...), isReady) })
 	}
 }
 
@@ -95,7 +102,7 @@ func TestFailureInAPhaseOrState(t *testing.T) {
 		"state: NO_ERROR":                                isReady, // negated
 		"state: {code: 3}, phase: 2":                     isReady, // not strings
 	} {
-		wantForStatus(t, status, want)
+		wantGuess(t, status, want)
 	}
 }
 
@@ -105,7 +112,7 @@ func TestGuessHidesNoCertainCause(t *testing.T) {
 	wantForStatus(t, conditionsYAML("Stalled=True, message: no class", "Failed=True"), hasFailed("no class"))
 
 	// So does another object that is certainly not ready.
-	guessed := customResourceWithStatus(t, "phase: Failed")
+	guessed := customResourceWithStatus(t, conditionsYAML("Degraded=True"))
 	suspendedJob := objectAtGeneration2(t, jobKind, "suspend: true", "")
 	failedPod := objectAtGeneration2(t, podKind, "", "phase: Failed")
 	wantError(t, keep.Ready(guessed, suspendedJob), "Job web is not ready")

@@ -67,7 +67,7 @@ func TestReconcileSuccessEndsAFailure(t *testing.T) {
 			status: conditionsYAML(success+later, "Degraded=True"+earlier),
 			want:   notReady("it has Degraded=True"),
 		},
-	})
+	}, keep.NoStatus) // ReconcileSuccess is no sign of readiness
 }
 
 // Istio writes observedGeneration as a string, and does not keep it up to date. So an old string
@@ -80,7 +80,7 @@ func TestOldGenerationWithoutAResult(t *testing.T) {
 		rule   keep.Rule
 		want   readiness
 	}{
-		"no result": {status: oldString, want: isReady},
+		"no result": {status: oldString, rule: keep.NoStatus, want: isReady},
 		"a number":  {status: "observedGeneration: 1", want: isOutdated},
 		"a phase":   {status: oldString + "phase: Healthy", want: isOutdated}, // as in an Argo Rollout
 		"a state":   {status: oldString + "state: Running", want: isOutdated},

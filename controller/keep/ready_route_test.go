@@ -14,7 +14,7 @@ import (
 )
 
 // A route of Gateway API has its conditions in status.parents, with an entry for each Gateway. By
-// default, it is ready unless all parents reject it. With ReadyWhen("Accepted"), all parents that
+// default, it is ready if any parent accepts it. With ReadyWhen("Accepted"), all parents that
 // it names must accept it. The routes in these tests are in the namespace "shop", at generation 2.
 
 // The conditions of an entry, and the generations that they may describe.
@@ -94,9 +94,10 @@ var (
 
 func TestReadinessOfRoutes(t *testing.T) {
 	policyEntry := parentEntry(publicRef, forCurrentSpec, policyApplies)
+	isPending := notReady("Gateway infra/public reports Accepted=Unknown: Pending")
 	checkRoutes(t, map[string]routeCase{
-		"no gateway runs": {refs: publicRef, want: isReady, wantWithRule: noReportFrom("infra/public")},
-		"no parentRefs":   {want: isReady, wantWithRule: notReady("the condition Accepted is missing")},
+		"no gateway runs": {refs: publicRef, want: noReportFrom("infra/public"), wantWithRule: noReportFrom("infra/public")},
+		"no parentRefs":   {want: hasNoSign, wantWithRule: notReady("the condition Accepted is missing")},
 		"accepted": {
 			refs: publicRef, entries: []string{publicAccepts},
 			want: isReady, wantWithRule: isReady,
@@ -107,15 +108,15 @@ func TestReadinessOfRoutes(t *testing.T) {
 		},
 		"pending": {
 			refs: publicRef, entries: []string{parentEntry(publicRef, forCurrentSpec, routePending)},
-			want: isReady, wantWithRule: notReady("Gateway infra/public reports Accepted=Unknown: Pending"),
+			want: isPending, wantWithRule: isPending,
 		},
 		"an older spec was accepted": {
 			refs: publicRef, entries: []string{parentEntry(publicRef, forOldSpec, routeAccepted)},
-			want: isReady, wantWithRule: oldReportFrom("infra/public"),
+			want: oldReportFrom("infra/public"), wantWithRule: oldReportFrom("infra/public"),
 		},
 		"an older spec was rejected": {
 			refs: publicRef, entries: []string{parentEntry(publicRef, forOldSpec, routeRejected)},
-			want: isReady, wantWithRule: oldReportFrom("infra/public"),
+			want: oldReportFrom("infra/public"), wantWithRule: oldReportFrom("infra/public"),
 		},
 		"rejected without a generation": {
 			refs: publicRef, entries: []string{parentEntry(publicRef, forUnknownSpec, routeRejected)},
@@ -153,7 +154,7 @@ func TestRouteWithTwoParents(t *testing.T) {
 		},
 		"one is behind": {
 			refs: both, entries: []string{parentEntry(privateRef, forOldSpec, routeAccepted), publicRejects},
-			want: isReady, wantWithRule: oldReportFrom("infra/private"),
+			want: oldReportFrom("infra/private"), wantWithRule: oldReportFrom("infra/private"),
 		},
 		"both reject": {
 			refs: both, entries: []string{publicRejects, rejectingEntry(privateRef)},
@@ -196,7 +197,7 @@ func TestEntriesThatARouteHasLeftBehind(t *testing.T) {
 			}
 			checkRoutes(t, map[string]routeCase{"no new entry yet": {
 				refs: move.to, entries: []string{parentEntry(move.from, forOldSpec, routeAccepted)},
-				want: isReady, wantWithRule: noReportFrom("shop/own"),
+				want: noReportFrom("shop/own"), wantWithRule: noReportFrom("shop/own"),
 			}})
 		})
 	}
@@ -215,7 +216,7 @@ func TestRouteEntriesThatMatchNoParentRef(t *testing.T) {
 		},
 		"a former parent has rejected, without a generation": {
 			refs: ownRef, entries: []string{parentEntry(otherRef, forUnknownSpec, routeRejected)},
-			want: isReady, wantWithRule: noReportFrom("shop/own"),
+			want: noReportFrom("shop/own"), wantWithRule: noReportFrom("shop/own"),
 		},
 		"the entry for the listener overrules that for its Gateway": {
 			refs: ownHTTPSRef, entries: []string{acceptingEntry(ownRef), rejectingEntry(ownHTTPSRef)},
@@ -263,5 +264,38 @@ func TestOnlyARouteWithoutConditionsIsJudgedByItsParents(t *testing.T) {
 	must(t, keep.Ready(keep.With(withOwnConditions, keep.ReadyWhen("Ready"))))
 
 	notARoute := objectAtGeneration2(t, "example.com/v1 Family", "", rejectedStatus)
-	must(t, keep.Ready(notARoute))
+	expect.Equal(t, "not a route", readinessOf(notARoute), hasNoSign)
+}
+
+// When a Gateway moves to another implementation, nobody updates or removes the old one's entry.
+func TestEntryOfAFormerImplementation(t *testing.T) {
+	for _, former := range []string{parentEntry(publicRef, forOldSpec, routeAccepted), parentEntry(publicRef, forOldSpec, routeRejected)} {
+		checkRoutes(t, map[string]routeCase{
+			"accepted beside " + former: {
+				refs: publicRef, entries: []string{former, publicAccepts},
+				want: isReady, wantWithRule: isReady,
+			},
+			"rejected beside " + former: {
+				refs: publicRef, entries: []string{former, publicRejects},
+				want: rejectedBy("infra/public"), wantWithRule: rejectedBy("infra/public"),
+			},
+			"only another parent is current beside " + former: {
+				refs: publicRef + ", " + privateRef, entries: []string{former, acceptingEntry(privateRef)},
+				want: isReady, wantWithRule: oldReportFrom("infra/public"),
+			},
+		})
+	}
+}
+
+// Only a rejection by all parents holds back a stage. With NoStatus, nothing else matters at all.
+func TestRouteWithoutAnAnswerHoldsBackNoStage(t *testing.T) {
+	for _, entry := range []string{
+		"", parentEntry(publicRef, forCurrentSpec, routePending), parentEntry(publicRef, forOldSpec, routeAccepted), publicRejects,
+	} {
+		route := objectAtGeneration2(t, httpRouteKind, "parentRefs: ["+publicRef+"]", "parents: ["+entry+"]")
+
+		expect.Equal(t, entry+" is ready", keep.Ready(route) == nil, false)
+		expect.Equal(t, entry+" holds back a stage", holdsBackAStage(route), entry == publicRejects)
+		expect.Equal(t, entry+" is ready with NoStatus", keep.Ready(keep.With(route, keep.NoStatus)) == nil, entry != publicRejects)
+	}
 }

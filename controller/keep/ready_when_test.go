@@ -111,3 +111,46 @@ func TestReadyWhenReplacesTheGuesses(t *testing.T) {
 		expect.ErrorIs(t, status, keep.Ready(child), nil)
 	}
 }
+
+func TestReadyWhenAField(t *testing.T) {
+	isUsable, runs := keep.ReadyWhen("status.readyToUse=true"), keep.ReadyWhen("status.phase=Running|Succeeded")
+	tests := map[string]struct {
+		status string
+		rules  []keep.Rule
+		want   readiness
+	}{
+		"a flag":           {"readyToUse: true", []keep.Rule{isUsable}, isReady},
+		"the second value": {"phase: Succeeded", []keep.Rule{runs}, isReady},
+		"a large number":   {"shards: {size: 20000000}", []keep.Rule{keep.ReadyWhen("status.shards.size=20000000")}, isReady},
+		"an equals sign":   {`selector: "a=b"`, []keep.Rule{keep.ReadyWhen("status.selector=a=b")}, isReady},
+		"other signs":      {"phase: Running, healthy: false", []keep.Rule{runs}, isReady},
+		"with a condition": {"phase: Running, " + conditionsYAML("Up=True"), []keep.Rule{runs, keep.ReadyWhen("Up")}, isReady},
+
+		"another value": {"readyToUse: false", []keep.Rule{isUsable}, notReady("its status.readyToUse is false instead of true")},
+		"another case":  {"phase: running", []keep.Rule{runs}, notReady("its status.phase is running instead of Running or Succeeded")},
+		"no status":     {"", []keep.Rule{runs}, notReady("it has no status.phase")},
+		"one of two":    {"phase: Running", []keep.Rule{runs, isUsable}, notReady("it has no status.readyToUse")},
+		"no condition":  {"phase: Running", []keep.Rule{runs, keep.ReadyWhen("Up")}, notReady("the condition Up is missing")},
+		"outdated":      {"phase: Running, observedGeneration: 1", []keep.Rule{runs}, isOutdated},
+		"Stalled":       {"phase: Running, " + conditionsYAML("Stalled=True, message: no class"), []keep.Rule{runs}, hasFailed("no class")},
+	}
+	for name, tc := range tests {
+		child := keep.With(customResourceWithStatus(t, tc.status), tc.rules...)
+
+		expect.Equal(t, name, readinessOf(child), tc.want)
+		expect.Equal(t, name+" holds back a stage", holdsBackAStage(child), tc.want != isReady)
+	}
+}
+
+// A rule that can never be met is an error, so that it does not look like an ordinary wait.
+func TestReadyWhenRefusesAMalformedField(t *testing.T) {
+	for _, rule := range []string{"Ready=True", ".status.phase=Up", "status..phase=Up", "status.phase=", "status.phase=Up|", "data.key=x"} {
+		err := keep.Ready(keep.With(customResourceWithStatus(t, "phase: Up"), keep.ReadyWhen(rule)))
+
+		wantError(t, err, `as in "status.phase=Running|Succeeded"`)
+	}
+
+	typed := typedWithStatus(phaseStatus{Phase: "Up"})
+	must(t, keep.Ready(keep.With(typed, keep.ReadyWhen("status.phase=Up"))))
+	wantError(t, keep.Ready(keep.With(typed, keep.ReadyWhen("status.phaze=Up"))), "its Go type has no field status.phaze")
+}

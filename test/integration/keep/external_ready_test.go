@@ -52,7 +52,7 @@ func TestReadinessAfterTheWriteOfExternal(t *testing.T) {
 		"a new object with a default creates it":    {status: `{"available": 0, "phase": "Migrating"}`},
 		"an old object with a condition finds it":   {status: withOldCondition, recordExists: true, wantReady: true},
 		"an old object with a condition creates it": {status: withOldCondition, wantReady: true},
-		"an old object without conditions finds it": {status: `{"available": 1}`, recordExists: true, wantReady: true},
+		"an old object without conditions finds it": {status: `{"available": 1, "phase": "Running"}`, recordExists: true, wantReady: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
