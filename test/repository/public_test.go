@@ -33,6 +33,7 @@ var upstreamPackages = []string{
 // ownPackages are the other public packages, with the reason why users may import each.
 var ownPackages = map[string]string{
 	"client/servertest":                   "an API server in memory, for unit tests and examples",
+	"controller/external":                 "the reconciler for kinds that stand for an external resource",
 	"controller/keep":                     "children, status, finalizers and external resources",
 	"manager/debugpage":                   "programs mount the page on a server of their own",
 	"manager/leaderelection/resourcelock": "client-go's locks, which would make every other program larger",

@@ -1,0 +1,56 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package external
+
+import "context"
+
+// Identity identifies a resource. Embed it in the struct that describes yours. Its JSON names matter
+// only if you send that struct to the provider as it is.
+type Identity struct {
+	// ID is what your Client needs to update or delete the resource. Find must set it, to the name if
+	// the provider has no IDs. It is empty in Create.
+	ID string `json:"id,omitempty"`
+
+	// Key ties the resource to its object. Store it in a name, tag or comment that you can search for.
+	Key string `json:"key"`
+
+	// Cluster is the ID of the cluster that manages the resource. Store it in a tag.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+func (i *Identity) identity() *Identity { return i }
+
+// A Resource is a pointer to a struct that embeds [Identity]. Resources are copied and compared as
+// JSON, so encoding/json must be able to read and write all of the struct's fields.
+type Resource interface{ identity() *Identity }
+
+// A Client calls the provider for one object.
+//
+// Its methods should report the provider's refusals as a [StatusError], as [Session.Do] does. For
+// any other problem that a person must fix, they can return keep.Stalled.
+type Client[R Resource] interface {
+	// Account returns the ID of the account that the credentials belong to, so that an empty lookup in
+	// another account is not taken for a deleted resource. The ID must not change when a token is
+	// rotated, and must not be a secret. It is cached for each Secret's content and Scope.
+	Account(ctx context.Context) (string, error)
+
+	// Find returns the resources that may have this key, from all pages of the results. Those with
+	// another Key are ignored. It must include a resource whose creation is unfinished or has failed,
+	// and must return an error if the lookup fails.
+	Find(ctx context.Context, key string) ([]R, error)
+
+	// Create creates the resource. Turn off an SDK's retries, because they can create a duplicate.
+	//
+	// If Create sends several requests, the first must store the Key, and Update must be able to make
+	// up for the others.
+	Create(ctx context.Context, desired R) error
+
+	// Update changes current, which comes from Find, into desired. That includes the field Cluster. It
+	// is repeated until a lookup shows the result.
+	Update(ctx context.Context, current, desired R) error
+
+	// Delete deletes a resource from Find. It is repeated until a lookup no longer shows the resource,
+	// so it must succeed if the resource is already gone, or is being deleted.
+	Delete(ctx context.Context, current R) error
+}

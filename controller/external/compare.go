@@ -1,0 +1,151 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package external
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// This file copies and compares resources.
+
+// blank returns a pointer of type T to a zero struct.
+func blank[T any]() T { return reflect.New(reflect.TypeFor[T]().Elem()).Interface().(T) }
+
+// clone returns a deep copy of resource.
+func clone[R Resource](resource R) (R, error) {
+	copied := blank[R]()
+	text, err := json.Marshal(resource)
+	if err == nil {
+		err = json.Unmarshal(text, copied)
+	}
+	if err != nil {
+		return copied, fmt.Errorf("copy the resource: %w", err)
+	}
+
+	*copied.identity() = *resource.identity() // another field may have one of its JSON names
+	return copied, nil
+}
+
+// checkVisible returns an error if t has a field that clone would lose. Nothing would ever update
+// such a field. seen holds the types that have been checked, because a type can contain itself.
+func checkVisible(t reflect.Type, seen map[reflect.Type]bool) error {
+	if seen[t] || encodesItself(t) {
+		return nil
+	}
+	seen[t] = true
+
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return checkVisible(t.Elem(), seen)
+	case reflect.Func, reflect.Chan, reflect.Complex64, reflect.Complex128:
+		return fmt.Errorf("JSON cannot hold the type %s", t)
+	case reflect.Interface:
+		if t.NumMethod() > 0 {
+			return fmt.Errorf("JSON cannot be decoded into the interface %s", t)
+		}
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if field.Type.Size() == 0 { // a marker, as in the types of some SDKs
+				continue
+			}
+			if !isVisible(field) {
+				return fmt.Errorf(`the field %s of %s is unexported or has the tag json:"-"`, field.Name, t)
+			}
+			if err := checkVisible(field.Type, seen); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func isVisible(field reflect.StructField) bool {
+	isEmbeddedStruct := field.Anonymous && field.Type.Kind() == reflect.Struct
+	return (field.IsExported() || isEmbeddedStruct) && field.Tag.Get("json") != "-"
+}
+
+// encodesItself reports whether t has its own JSON form, as time.Time does.
+func encodesItself(t reflect.Type) bool {
+	pointer := reflect.PointerTo(t)
+	return pointer.Implements(reflect.TypeFor[json.Marshaler]()) || pointer.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// changedFields returns the names of the fields in which two resources differ.
+func changedFields[R Resource](a, b R) []string {
+	return changedIn(reflect.ValueOf(a).Elem(), reflect.ValueOf(b).Elem())
+}
+
+// changedIn returns the JSON names of the fields in which two structs of one type differ.
+func changedIn(a, b reflect.Value) (names []string) {
+	for i := range a.NumField() {
+		field := a.Type().Field(i)
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "" {
+			name = field.Name
+		}
+
+		switch {
+		case !isVisible(field):
+		case field.Anonymous && field.Type.Kind() == reflect.Struct && !encodesItself(field.Type):
+			names = append(names, changedIn(a.Field(i), b.Field(i))...)
+		case !isEqual(a.Field(i), b.Field(i)):
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// isEqual reports whether two values of one type have the same JSON, except that an empty list or
+// map equals nil. Providers return either, whichever was sent.
+func isEqual(a, b reflect.Value) bool {
+	if encodesItself(a.Type()) {
+		return hasSameJSON(a, b)
+	}
+
+	switch a.Kind() {
+	case reflect.Struct:
+		return len(changedIn(a, b)) == 0
+	case reflect.Pointer:
+		if a.IsNil() || b.IsNil() {
+			return a.IsNil() == b.IsNil()
+		}
+		return isEqual(a.Elem(), b.Elem())
+	case reflect.Slice, reflect.Array:
+		return slices.EqualFunc(itemsOf(a), itemsOf(b), isEqual)
+	case reflect.Map:
+		differs := func(key reflect.Value) bool {
+			return !b.MapIndex(key).IsValid() || !isEqual(a.MapIndex(key), b.MapIndex(key))
+		}
+		return a.Len() == b.Len() && !slices.ContainsFunc(a.MapKeys(), differs)
+	case reflect.Interface:
+		return hasSameJSON(a, b) // a number that was decoded is a float64, even if an int was sent
+	}
+	return a.Equal(b)
+}
+
+func itemsOf(list reflect.Value) (items []reflect.Value) {
+	for _, item := range list.Seq2() {
+		items = append(items, item)
+	}
+	return items
+}
+
+func hasSameJSON(a, b reflect.Value) bool {
+	encode := func(value reflect.Value) ([]byte, error) {
+		// Encode a pointer, because the type's method may need one.
+		pointer := reflect.New(value.Type())
+		pointer.Elem().Set(value)
+		return json.Marshal(pointer.Interface())
+	}
+
+	textA, errA := encode(a)
+	textB, errB := encode(b)
+	return errA == nil && errB == nil && bytes.Equal(textA, textB)
+}

@@ -1,0 +1,173 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package external
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/workqueue"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/manager"
+)
+
+// A Reconciler keeps one resource of type R at the provider for each object of type O. Set its
+// fields, and call SetupWithManager. O needs the status that keep.Status describes.
+//
+// Each reconcile looks the resource up by its key, and creates it if the object has never had one.
+// It then calls SetStatus, Mutate and WriteOnly, and sends an update if something differs. The object
+// is Ready once a lookup shows the desired state and Publish has succeeded.
+//
+// The functions may return keep.Waiting or keep.Stalled, and may read other objects with the
+// manager's client, whose changes then trigger a reconcile. They can be called several times in one
+// reconcile, and concurrently for different objects.
+//
+// The operator must be allowed to get, list, watch and patch O and the Secrets, to patch O's status,
+// to get the Namespace kube-system, and to create and patch events.
+type Reconciler[O client.Object, R Resource] struct {
+	// Options is shared by all kinds that call the same provider. Required.
+	Options *Options
+
+	// Finalizer is put on each object, and must never change. Required.
+	Finalizer string
+
+	// Connect returns the client for an object. It is called at most once in each reconcile, and its
+	// context ends with the reconcile. Its errors are treated like those of Client.Find. Required.
+	Connect func(context.Context, O, *Session) (Client[R], error)
+
+	// ShouldDelete reports whether deleting the object destroys the resource. Otherwise the resource
+	// stays, and a later object with the same key takes it over. Required.
+	ShouldDelete func(O) bool
+
+	// Mutate sets the fields of the resource that the object determines, and leaves the others alone.
+	// Required.
+	//
+	// Before a creation, it gets a resource without an ID. Otherwise it gets a copy of the resource
+	// from Find, and any change causes an update. It must therefore set each value in the form in which
+	// the provider returns it, such as a list in the same order. An empty list or map equals nil.
+	// Changes to the Identity are ignored.
+	Mutate func(context.Context, O, R) error
+
+	// Secret returns the name of the Secret with the object's credentials. A finalizer keeps that
+	// Secret until the resource is deleted. Leave it nil if the operator has its own identity.
+	Secret func(O) client.ObjectKey
+
+	// Scope returns whatever else in the object determines where Find looks, such as a region, a zone
+	// or a role to assume. If the scope changes and the resource is not found there, the object is
+	// Stalled instead of getting a second resource. Make these fields immutable too, because the scope
+	// is recorded only once the resource has been found.
+	Scope func(O) string
+
+	// SetStatus copies what the provider shows into the object's status. It is called before an update,
+	// and again after it.
+	//
+	// Return keep.Waiting while the resource is busy, which holds updates back and polls at least every
+	// ten seconds. Return keep.Stalled if it is broken. Updates are then still sent, since one may
+	// repair it.
+	SetStatus func(context.Context, O, R) error
+
+	// WriteOnly sets the fields that Find never returns, such as a password, and returns a version that
+	// changes whenever they do, such as the resourceVersion of their Secret. The version is stored in
+	// the status, so it must not be derived from the password.
+	//
+	// Create always gets these fields. Update gets them only if the provider has not accepted this
+	// version yet, and must otherwise leave the provider's values as they are.
+	WriteOnly func(context.Context, O, R) (version string, err error)
+
+	// SentVersion returns a pointer to the status field in which the Reconciler stores the version that
+	// the provider has accepted. Set it together with WriteOnly.
+	SentVersion func(O) *string
+
+	// Publish is called once the resource is up to date, for example to apply a connection Secret. The
+	// resource includes the write-only fields that the provider has accepted.
+	Publish func(context.Context, O, R) error
+
+	// Key returns the text by which the resource is found, given Options.KeyPrefix. The default is
+	// PREFIX/NAMESPACE/NAME. Set it if the provider limits the length or the characters, or if two kinds
+	// search the same resources. Its results must never change.
+	//
+	// Whatever has the key is overwritten and may be deleted, so the key must differ for each object,
+	// and must never be a name that a user chooses in the spec.
+	Key func(prefix string, obj O) string
+
+	// Recreate replaces a resource that has vanished, instead of making the object Stalled with the
+	// reason Lost. Set it only for a resource without data, such as a DNS record.
+	Recreate bool
+
+	// Condition is the type of the condition that records the creation, and must never change. The
+	// default is Created. If you have used keep.External before, set the value that you gave it.
+	Condition string
+
+	// Known reports whether the object has a resource from before your operator used this package or
+	// keep.External, typically because its status has an ID. If that resource is not found, the object
+	// is then Stalled instead of getting an empty one.
+	Known func(O) bool
+
+	// Name names the controller and the source of its events. The default is the kind in lower case.
+	Name string
+}
+
+// SetupWithManager adds the controller to mgr. If the objects have Secrets, it also calls
+// keep.ReleaseAbandoned. Later changes to r have no effect on the controller.
+func (r *Reconciler[O, R]) SetupWithManager(mgr manager.Manager) error {
+	if err := r.check(); err != nil {
+		return err
+	}
+	kind, err := mgr.GetClient().GroupVersionKindFor(blank[O]())
+	if err != nil {
+		return fmt.Errorf("external.Reconciler: %w", err)
+	}
+
+	if r.Secret != nil {
+		if err := keep.ReleaseAbandoned(mgr, blank[O](), &corev1.Secret{}); err != nil {
+			return err
+		}
+	}
+
+	name := cmp.Or(r.Name, strings.ToLower(kind.Kind))
+	loop := &kindReconciler[O, R]{Reconciler: *r, client: mgr.GetClient(), events: mgr.GetEventRecorder(name)}
+	asksForPause := func(err error) bool { return pauseAfter(err) > 0 }
+	return builder.ControllerManagedBy(mgr).
+		Named(name).
+		For(blank[O](), builder.IgnoreOwnStatus).
+		TrackReads().
+		WithOptions(controller.Options{
+			MaxConcurrentReconciles: r.Options.Workers,
+			// The default backoff starts at 5 ms, which is too fast for a provider.
+			RateLimiter:   workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](time.Second, r.Options.Poll),
+			RetryPolicies: []controller.RetryPolicy{{Name: "Retry-After", Matches: asksForPause, Delay: pauseAfter}},
+		}).
+		Complete(reconcile.AsReconciler(loop.client, loop))
+}
+
+// check returns an error if r is incomplete or its types do not fit, and completes the options.
+func (r *Reconciler[O, R]) check() error {
+	isStructPointer := func(t reflect.Type) bool { return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct }
+	switch {
+	case r.Options == nil || r.Finalizer == "" || r.Connect == nil || r.ShouldDelete == nil || r.Mutate == nil:
+		return errors.New("external.Reconciler needs Options, Finalizer, Connect, ShouldDelete and Mutate")
+	case (r.WriteOnly == nil) != (r.SentVersion == nil):
+		return errors.New("external.Reconciler needs either both of WriteOnly and SentVersion, or neither")
+	case !isStructPointer(reflect.TypeFor[O]()) || !isStructPointer(reflect.TypeFor[R]()):
+		return errors.New("the type arguments of external.Reconciler must be pointers to structs")
+	case blank[R]().identity() == nil:
+		return fmt.Errorf("%s must embed external.Identity, and not a pointer to it", reflect.TypeFor[R]().Elem())
+	}
+
+	if err := checkVisible(reflect.TypeFor[R](), map[reflect.Type]bool{}); err != nil {
+		return fmt.Errorf("external.Reconciler copies and compares resources as JSON, but %w", err)
+	}
+	return r.Options.complete()
+}

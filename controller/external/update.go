@@ -1,0 +1,157 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package external
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A plan says how a resource from a lookup differs from what its object asks for.
+type plan[R Resource] struct {
+	desired      R        // without the write-only fields
+	complete     R        // with them
+	version      string   // of the write-only fields
+	changed      []string // the names of the other fields that differ
+	isNewVersion bool     // the provider has not accepted this version yet
+	stalled      error    // from SetStatus
+}
+
+// update makes an existing resource match the object, and then publishes it.
+func (r run[O, R]) update(ctx context.Context, current R) error {
+	p, err := r.planFor(ctx, current)
+	if err == nil && (len(p.changed) > 0 || p.isNewVersion) {
+		p, err = r.sendAndVerify(ctx, current, p)
+	}
+
+	switch {
+	case p.stalled != nil && err != nil:
+		return fmt.Errorf("%w; %w", p.stalled, err)
+	case p.stalled != nil:
+		return p.stalled
+	case err != nil || r.Publish == nil:
+		return err
+	}
+	return r.Publish(ctx, r.obj, p.complete)
+}
+
+// planFor calls the author's functions for a resource from a lookup.
+func (r run[O, R]) planFor(ctx context.Context, current R) (p plan[R], err error) {
+	if r.SetStatus != nil {
+		// Stalled must not hold the update back, because the update may be the only cure.
+		p.stalled = r.SetStatus(ctx, r.obj, current)
+		if p.stalled != nil && !isStalled(p.stalled) {
+			return plan[R]{}, p.stalled
+		}
+	}
+
+	p.desired, err = r.mutated(ctx, current)
+	if err != nil {
+		return p, err
+	}
+	p.changed = changedFields(current, p.desired)
+
+	p.complete, p.version, err = r.withWriteOnly(ctx, p.desired)
+	p.isNewVersion = r.SentVersion != nil && *r.SentVersion(r.obj) != p.version
+	return p, err
+}
+
+// sendAndVerify carries out a plan, and returns the plan for the result. It succeeds only if a lookup
+// shows that nothing is left to do.
+func (r run[O, R]) sendAndVerify(ctx context.Context, current R, p plan[R]) (plan[R], error) {
+	id := idOf(&current)
+	var err error
+	if p.isNewVersion {
+		err = r.sendVersion(p.version, func() error { return r.provider.update(ctx, current, p.complete) })
+	} else {
+		err = r.provider.update(ctx, current, p.desired)
+	}
+	if err != nil {
+		return p, err
+	}
+
+	matches, err := r.provider.find(ctx)
+	if err != nil {
+		return p, err
+	}
+	i := slices.IndexFunc(matches, func(match *R) bool { return idOf(match) == id })
+	if i < 0 {
+		return p, errors.New("the provider no longer shows the resource after its update")
+	}
+
+	// The update may have made the resource busy, or changed what the status shows.
+	p, err = r.planFor(ctx, *matches[i])
+	switch {
+	case err != nil:
+		return p, err
+	case len(p.changed) > 0:
+		return p, fmt.Errorf("the provider does not show the update of %s yet", strings.Join(p.changed, ", "))
+	case p.isNewVersion:
+		return p, errors.New("the version of the write-only fields has changed again during their update")
+	}
+	return p, nil
+}
+
+// sendVersion calls send, which passes the write-only fields to the provider, and records their
+// version if it succeeds.
+func (r run[O, R]) sendVersion(version string, send func() error) error {
+	if r.SentVersion == nil {
+		return send()
+	}
+
+	// After a failure, the provider may have either version.
+	*r.SentVersion(r.obj) = ""
+	if err := send(); err != nil {
+		return err
+	}
+	*r.SentVersion(r.obj) = version
+	return nil
+}
+
+// mutated returns a copy of resource with the changes of Mutate.
+func (r run[O, R]) mutated(ctx context.Context, resource R) (R, error) {
+	changed, err := clone(resource)
+	if err != nil {
+		return changed, err
+	}
+
+	err = r.Mutate(ctx, r.obj, changed)
+	*changed.identity() = *resource.identity() // Mutate may have assigned the whole struct
+	return changed, err
+}
+
+// withWriteOnly returns a copy of resource with the fields that WriteOnly sets, and their version.
+func (r run[O, R]) withWriteOnly(ctx context.Context, resource R) (complete R, version string, err error) {
+	if r.WriteOnly == nil {
+		return resource, "", nil
+	}
+	complete, err = clone(resource)
+	if err != nil {
+		return complete, "", err
+	}
+
+	version, err = r.WriteOnly(ctx, r.obj, complete)
+	*complete.identity() = *resource.identity()
+	switch {
+	case err != nil:
+		return complete, "", err
+	case version == "":
+		return complete, "", errors.New("the operator's WriteOnly function has returned an empty version")
+	}
+
+	public := stringsOf(resource)
+	isPublic := func(value string) bool { return slices.Contains(public, value) }
+	r.provider.session.Redact(slices.DeleteFunc(stringsOf(complete), isPublic)...)
+	return complete, version, nil
+}
+
+// stringsOf returns the values of all string fields of resource, at any depth.
+func stringsOf[R Resource](resource R) []string {
+	text, _ := json.Marshal(resource) // what cannot be encoded cannot be sent or echoed either
+	return stringsInJSON(text)
+}
