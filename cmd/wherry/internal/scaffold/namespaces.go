@@ -77,7 +77,7 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 	result.Advice, err = writeOverlay(p, v)
 	result.Advice = append(result.Advice,
 		"To deploy the operator for these namespaces, which must already exist: make deploy CONFIG=config/namespaces IMG=...")
-	if hasText(files, "cluster-id") {
+	if usesReconciler(files) || hasText(files, "cluster-id") {
 		result.Advice = append(result.Advice, clusterIDAdvice)
 	}
 	if v.Webhooks {

@@ -22,10 +22,16 @@ import (
 const (
 	statefulTemplate = "stateful"
 	externalTemplate = "external"
-
-	// templateRelease is the oldest Wherry on which the templates' code has been tested.
-	templateRelease = "0.24.0"
 )
+
+// templateLibrary returns the oldest Wherry on which a template's code has been tested, and the
+// package of it that a project without the template may not have vendored.
+func templateLibrary(template string) (release, pkg string) {
+	if template == externalTemplate {
+		return "0.25.0", externalPackage
+	}
+	return "0.24.0", origin.Root + "/controller/keep"
+}
 
 // TemplateNames returns the values of the --template flag.
 func TemplateNames() []string { return []string{statefulTemplate, externalTemplate} }
@@ -52,13 +58,14 @@ func (a AddKind) checkTemplate() error {
 // checkLibrary returns an error if the project's Wherry is too old for the template. If its release
 // is unknown, the check that compiles the new code still catches a missing function.
 func checkLibrary(ctx context.Context, p *project.Project, template string) error {
+	templateRelease, pkg := templateLibrary(template)
 	release := origin.UsedRelease(ctx, p.Files.Dir)
 	if release != "" && semver.Compare("v"+release, "v"+templateRelease) < 0 {
 		return fmt.Errorf("the template %s needs Wherry %s or later, but this project uses %s: run wherry upgrade first",
 			template, templateRelease, release)
 	}
 
-	return checkVendored(p, origin.Root+"/controller/keep")
+	return checkVendored(p, pkg)
 }
 
 // addFromTemplate writes a kind from the named template. The kind's API package must exist.
@@ -67,9 +74,7 @@ func addFromTemplate(p *project.Project, v project.Values, template string) (res
 	if template == externalTemplate {
 		add = addExternal
 		if hasProvider(p) {
-			result.IfBroken = "If an earlier release generated internal/provider, update it as Wherry's CHANGELOG.md describes. " +
-				"If you have replaced the client there, the template no longer fits it. " +
-				"In that case, run this command without --template, and copy the code of your first external kind instead."
+			result.IfBroken = "If you have replaced the client in internal/provider, the template no longer fits it. In that case, " + copyInstead
 		}
 	}
 
