@@ -37,6 +37,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
+	"github.com/wherry-dev/wherry/controller/external"
 	"github.com/wherry-dev/wherry/examples/hosted/api"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
@@ -87,13 +88,11 @@ func run() error {
 
 	r := &reconciler.Reconciler{
 		Client: mgr.GetClient(),
-		Provider: &provider.Client{
-			URL:  "http://" + listener.Addr().String(),
-			HTTP: &http.Client{Timeout: 30 * time.Second},
+		Options: &external.Options{
+			URL:       "http://" + listener.Addr().String(),
+			KeyPrefix: "example",
+			Poll:      3 * time.Second, // poll a real provider every few minutes
 		},
-		Cluster:    "example",
-		Poll:       3 * time.Second, // poll a real provider about once a minute
-		CreateWait: 5 * time.Minute,
 	}
 	if err := errors.Join(mgr.Add(fake), r.SetupWithManager(mgr)); err != nil {
 		return err

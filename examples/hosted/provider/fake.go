@@ -4,6 +4,7 @@
 package provider
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -23,8 +24,8 @@ const (
 // Fake is an in-memory provider. The zero value is ready to use and safe for concurrent use.
 //
 // Like a real provider, it works asynchronously. After a create, the first lookup shows the state
-// "creating" and the second "available". After a delete, the first lookup shows "deleting" and the
-// second finds nothing.
+// "creating" and the second "available". An update likewise passes through "modifying". After a
+// delete, the first lookup shows "deleting" and the second finds nothing.
 type Fake struct {
 	mu        sync.Mutex
 	databases []Database
@@ -61,8 +62,8 @@ func (f *Fake) Resize(gigabytes int) {
 	}
 }
 
-// ServeHTTP serves the provider's API: GET on /account, GET and POST on /databases, and PUT, PATCH
-// and DELETE on /databases/ID.
+// ServeHTTP serves the provider's API: GET on /account, GET and POST on /databases, and PUT and
+// DELETE on /databases/ID.
 func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Header.Get("Authorization") != "Bearer "+FakeToken {
 		http.Error(w, "the token is wrong", http.StatusUnauthorized)
@@ -70,14 +71,15 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 
 	if req.URL.Path == "/account" {
-		_, _ = fmt.Fprintln(w, "account-1") // it fails only if the client is gone
+		_ = json.NewEncoder(w).Encode("account-1") // it fails only if the client is gone
 		return
 	}
 
 	var sent Database
 	if req.Method == http.MethodPost || req.Method == http.MethodPut {
 		err := json.NewDecoder(req.Body).Decode(&sent)
-		if err != nil || sent.Gigabytes > MaxGigabytes || sent.Password == "" {
+		lacksPassword := req.Method == http.MethodPost && sent.Password == ""
+		if err != nil || sent.Gigabytes > MaxGigabytes || lacksPassword {
 			const format = "a database needs a password, and at most %d gigabytes"
 			http.Error(w, fmt.Sprintf(format, MaxGigabytes), http.StatusBadRequest)
 			return
@@ -91,7 +93,7 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	at := slices.IndexFunc(f.databases, func(db Database) bool { return db.ID == id })
 	switch {
 	case req.Method == http.MethodGet:
-		found := f.findAndAdvance(req.URL.Query().Get("name"))
+		found := f.findAndAdvance(req.URL.Query().Get("key"))
 		_ = json.NewEncoder(w).Encode(found) // it fails only if the client is gone
 	case req.Method == http.MethodPost:
 		f.created++
@@ -103,10 +105,9 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case at < 0:
 		http.Error(w, "there is no such database", http.StatusNotFound)
 	case req.Method == http.MethodPut:
-		f.databases[at].Gigabytes = sent.Gigabytes
-		f.databases[at].Password = sent.Password
-	case req.Method == http.MethodPatch && json.NewDecoder(req.Body).Decode(&sent) == nil:
-		f.databases[at].Cluster = sent.Cluster
+		db := &f.databases[at]
+		db.Gigabytes, db.Cluster, db.State = sent.Gigabytes, sent.Cluster, "modifying"
+		db.Password = cmp.Or(sent.Password, db.Password)
 	case req.Method == http.MethodDelete:
 		f.databases[at].State = "deleting"
 	default:
@@ -114,23 +115,23 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// findAndAdvance returns the databases with the given name, without their passwords. It then
-// completes their pending creations and deletions for the next lookup. The caller must hold f.mu.
-func (f *Fake) findAndAdvance(name string) (found []Database) {
+// findAndAdvance returns the databases with the given key, without their passwords. It then
+// completes their pending changes for the next lookup. The caller must hold f.mu.
+func (f *Fake) findAndAdvance(key string) (found []Database) {
 	for i, db := range f.databases {
-		if db.Name != name {
+		if db.Key != key {
 			continue
 		}
 
 		db.Password = ""
 		found = append(found, db)
-		if db.State == "creating" {
+		if db.State != "deleting" {
 			f.databases[i].State = "available"
 		}
 	}
 
 	f.databases = slices.DeleteFunc(f.databases, func(db Database) bool {
-		return db.Name == name && db.State == "deleting"
+		return db.Key == key && db.State == "deleting"
 	})
 	return found
 }

@@ -109,7 +109,7 @@ func (f *namespacedInstall) namespacesByLabel() ctrl.Options {
 func (f *namespacedInstall) start(options ctrl.Options) (stop func()) {
 	mgr, err := ctrl.NewManager(f.operatorConfig(), options)
 	harness.Must(f, err)
-	r := &outside.SiteReconciler{Client: mgr.GetClient(), QueueURL: f.service.url}
+	r := &outside.SiteReconciler{Client: mgr.GetClient(), QueueURL: f.service.url, Cluster: "test"}
 	harness.Must(f, r.SetupWithManager(mgr))
 
 	ctx, cancel := context.WithCancel(f.Context())

@@ -41,7 +41,7 @@ func startQueueService(t *testing.T) *queueService {
 }
 
 func (s *queueService) hasQueueOf(site *v1alpha1.Site) bool {
-	_, exists := s.queues.Load(site.Namespace + "." + site.Name)
+	_, exists := s.queues.Load("test." + site.Namespace + "." + site.Name)
 	return exists
 }
 
@@ -73,7 +73,7 @@ func TestGuideOutsideNoticesASecret(t *testing.T) {
 	service := startQueueService(t)
 	mgr := f.startManager()
 	requirer := &secretRequirer{Client: mgr.GetClient()}
-	r := &outside.SiteReconciler{Client: requirer, QueueURL: service.url}
+	r := &outside.SiteReconciler{Client: requirer, QueueURL: service.url, Cluster: "test"}
 	harness.Must(t, r.SetupWithManager(mgr))
 	harness.Within(t, harness.Timeout, "a reconcile misses the Secret", requirer.hasMissedSecret.Load)
 

@@ -7,13 +7,13 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/external"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
 	"github.com/wherry-dev/wherry/test/envtest"
@@ -50,16 +50,15 @@ func TestFaults(t *testing.T) {
 		Options: managerOptions(),
 		Plans:   *plans,
 		Setup: func(mgr ctrl.Manager) error {
-			remote := &provider.Client{
-				URL:  server.URL,
-				HTTP: &http.Client{Transport: fault.Transport(mgr, nil)},
-			}
 			r := &reconciler.Reconciler{
-				Client:     mgr.GetClient(),
-				Provider:   remote,
-				Cluster:    "test",
-				Poll:       time.Hour,
-				CreateWait: 3 * time.Second,
+				Client: mgr.GetClient(),
+				Options: &external.Options{
+					URL:        server.URL,
+					Transport:  fault.Transport(mgr, nil),
+					KeyPrefix:  "test",
+					Poll:       time.Hour,
+					CreateWait: 3 * time.Second,
+				},
 			}
 			return r.SetupWithManager(mgr)
 		},

@@ -30,6 +30,7 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/external"
 	"github.com/wherry-dev/wherry/examples/hosted/api"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
@@ -133,11 +134,10 @@ func (f *fixture) startOperator(url string) {
 	mgr, err := ctrl.NewManager(config, options)
 	harness.Must(f, err)
 	r := &reconciler.Reconciler{
-		Client:     mgr.GetClient(),
-		Provider:   &provider.Client{URL: url, HTTP: &http.Client{Timeout: harness.Timeout}},
-		Cluster:    "test",
-		Poll:       pollInterval,
-		CreateWait: f.createWait,
+		Client: mgr.GetClient(),
+		Options: &external.Options{
+			URL: url, KeyPrefix: "test", Poll: pollInterval, CreateWait: f.createWait, Timeout: harness.Timeout,
+		},
 	}
 	harness.Must(f, r.SetupWithManager(mgr))
 

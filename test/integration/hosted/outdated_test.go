@@ -58,6 +58,8 @@ func TestCRDWithoutConditions(t *testing.T) {
 		Condition:  "Created",
 		Find:       func() (*string, error) { return nil, nil }, // it does not exist yet
 		CreateWait: time.Hour,
+		NoPlace:    true,
+		NoCluster:  true,
 	}
 	created := false
 	_, err = external.Ensure(t.Context(), c, db, func() error {

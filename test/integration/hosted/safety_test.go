@@ -125,7 +125,11 @@ func TestDatabaseOfAnotherCluster(t *testing.T) {
 	stall := func(t *testing.T) *fixture {
 		t.Helper()
 		f := newFixture(t)
-		f.replaceInCreations(`"cluster":"`, `"cluster":"other-`)
+		theirs := `{"key":"test.` + f.db.Namespace + `.shop","cluster":"other-1","gigabytes":10,"password":"theirs"}`
+		creation := httptest.NewRequest(http.MethodPost, "/databases", strings.NewReader(theirs))
+		creation.Header.Set("Authorization", "Bearer "+provider.FakeToken)
+		f.fake.ServeHTTP(httptest.NewRecorder(), creation)
+
 		f.createDatabase()
 		f.awaitReadyReason("OtherCluster")
 		return f
@@ -146,12 +150,13 @@ func TestDatabaseOfAnotherCluster(t *testing.T) {
 		var kubeSystem corev1.Namespace
 		harness.Must(t, live.Get(t.Context(), client.ObjectKey{Name: "kube-system"}, &kubeSystem))
 		expect.Equal(t, "tag", f.fake.Databases()[0].Cluster, string(kubeSystem.UID))
+		f.awaitConnection()
 	})
 }
 
 func TestProviderChangesTheName(t *testing.T) {
 	f := newFixtureWithCreateWait(t, time.Second)
-	f.replaceInCreations(`"name":"test.`, `"name":"`)
+	f.replaceInCreations(`"key":"test.`, `"key":"`)
 	f.createDatabase()
 
 	f.awaitReadyReason("NotShown")

@@ -15,6 +15,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/external"
 	database "github.com/wherry-dev/wherry/examples/database/reconciler"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	hosted "github.com/wherry-dev/wherry/examples/hosted/reconciler"
@@ -279,15 +280,11 @@ func setUpHosted(f *fixture, mgr ctrl.Manager) error {
 	}))
 	f.Cleanup(server.Close)
 
-	remote := &provider.Client{URL: server.URL, HTTP: server.Client()}
 	// If bad-size is deleted while the provider rejects its creation, the status cannot record the
 	// rejection, and the deletion waits for CreateWait.
 	r := &hosted.Reconciler{
-		Client:     mgr.GetClient(),
-		Provider:   remote,
-		Cluster:    "test",
-		Poll:       time.Second,
-		CreateWait: 2 * time.Second,
+		Client:  mgr.GetClient(),
+		Options: &external.Options{URL: server.URL, KeyPrefix: "test", Poll: time.Second, CreateWait: 2 * time.Second},
 	}
 	return r.SetupWithManager(mgr)
 }
@@ -296,7 +293,7 @@ func setUpHosted(f *fixture, mgr ctrl.Manager) error {
 func providerHasThePassword(f *fixture, name string) error {
 	var passwords []string
 	for _, db := range f.provider.Databases() {
-		if db.Name == "test."+f.namespace+"."+name {
+		if db.Key == "test."+f.namespace+"."+name {
 			passwords = append(passwords, db.Password)
 		}
 	}

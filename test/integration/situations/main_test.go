@@ -80,7 +80,8 @@ func TestEachReconcilerHasARow(t *testing.T) {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		hasReconciler := strings.Contains(readFile(t, path), ") Reconcile(")
+		source := readFile(t, path)
+		hasReconciler := strings.Contains(source, ") Reconcile(") || strings.Contains(source, "external.Reconciler[")
 		if hasReconciler && !slices.Contains(covered, path) {
 			t.Errorf("%s has a reconciler, but is in the sources of no row", path)
 		}

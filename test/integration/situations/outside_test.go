@@ -19,7 +19,7 @@ var outsideRow = row{
 	name:    "outside",
 	sources: []string{"examples/guides/outside/outside.go"},
 	setUp: func(f *fixture, mgr ctrl.Manager) error {
-		r := &outside.SiteReconciler{Client: mgr.GetClient(), QueueURL: f.serveQueues()}
+		r := &outside.SiteReconciler{Client: mgr.GetClient(), QueueURL: f.serveQueues(), Cluster: "test"}
 		return r.SetupWithManager(mgr)
 	},
 
@@ -67,6 +67,6 @@ func (f *fixture) serveQueues() string {
 }
 
 func (f *fixture) hasQueue(siteName string) bool {
-	_, exists := f.queues.Load(f.namespace + "." + siteName)
+	_, exists := f.queues.Load("test." + f.namespace + "." + siteName)
 	return exists
 }

@@ -4,7 +4,6 @@
 package main
 
 import (
-	"net/http"
 	"os"
 	"time"
 
@@ -14,9 +13,9 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 
 	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/controller/external"
 	database "github.com/wherry-dev/wherry/examples/database/reconciler"
 	"github.com/wherry-dev/wherry/examples/hosted/api"
-	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	hosted "github.com/wherry-dev/wherry/examples/hosted/reconciler"
 )
 
@@ -40,7 +39,6 @@ func setUpExample(mgr ctrl.Manager) error {
 		return database.SetUp(mgr)
 	}
 
-	remote := &provider.Client{URL: url, HTTP: &http.Client{Timeout: 30 * time.Second}}
-	r := &hosted.Reconciler{Client: mgr.GetClient(), Provider: remote, Cluster: "test", Poll: 3 * time.Second, CreateWait: 5 * time.Minute}
+	r := &hosted.Reconciler{Client: mgr.GetClient(), Options: &external.Options{URL: url, KeyPrefix: "test", Poll: 3 * time.Second}}
 	return r.SetupWithManager(mgr)
 }
