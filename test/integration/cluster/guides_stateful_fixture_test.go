@@ -9,12 +9,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
@@ -26,7 +23,7 @@ func newStatefulFixture(t *testing.T) statefulFixture {
 	f := statefulFixture{newSiteFixture(t)}
 	f.changeSpec(`{"image":"blog:1"}`)
 	create(t, f.login())
-	f.grantRBACOf(f.site.Namespace, "children.go", "data.go", "stages.go", "retention.go", "status/pods.go")
+	f.grantRBACOf(f.site.Namespace, "children.go", "data.go", "stages.go", "status/pods.go")
 	f.holdJobs()
 	return f
 }
@@ -39,16 +36,6 @@ func (f statefulFixture) run(work syncFunc) (stop func()) {
 func (f statefulFixture) changeSpec(fields string) {
 	f.Helper()
 	f.mergePatch(f.site, `{"spec":`+fields+`}`)
-}
-
-func (f statefulFixture) annotate(annotations string) {
-	f.Helper()
-	f.mergePatch(f.site, `{"metadata":{"annotations":`+annotations+`}}`)
-}
-
-func (f statefulFixture) deleteSiteWith(policy metav1.DeletionPropagation) {
-	f.Helper()
-	harness.Must(f, f.live.Delete(f.Context(), f.site, client.PropagationPolicy(policy)))
 }
 
 // finishJob lets a Job succeed, and waits until its status says so.
@@ -79,31 +66,10 @@ func (f statefulFixture) servedImage() string {
 	return server.Spec.Template.Spec.Containers[0].Image
 }
 
-// expectKept checks that the objects exist, and that nothing is going to delete them. An object
-// that has been read before must also have the same UID.
-func (f statefulFixture) expectKept(objects ...client.Object) {
-	f.Helper()
-	for _, obj := range objects {
-		uid := obj.GetUID()
-		obj.SetOwnerReferences(nil)
-		f.reload(obj)
-
-		if uid != "" {
-			expect.Equal(f, "UID of "+obj.GetName(), obj.GetUID(), uid)
-		}
-		expect.Equal(f, obj.GetName()+" is terminating", obj.GetDeletionTimestamp() != nil, false)
-		expect.Equal(f, "owners of "+obj.GetName(), len(obj.GetOwnerReferences()), 0)
-	}
-}
-
 // These methods return the Site's objects with only their names and namespace set.
 
 func (f statefulFixture) login() *corev1.Secret {
 	return &corev1.Secret{ObjectMeta: f.objectMeta("login")}
-}
-
-func (f statefulFixture) password() *corev1.Secret {
-	return &corev1.Secret{ObjectMeta: f.objectMeta("blog-password")}
 }
 
 func (f statefulFixture) server() *appsv1.Deployment {
