@@ -31,7 +31,7 @@ type recordPage struct {
 	TotalPages int
 }
 
-// dnsService is the fake provider. Its search ignores the filter, and returns one record on each page.
+// dnsService is the fake provider. It has no search, and returns one record on each page.
 type dnsService struct {
 	zones   map[string][]wireRecord
 	created int

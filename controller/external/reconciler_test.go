@@ -62,7 +62,7 @@ func TestMissingClusterNameStalls(t *testing.T) {
 	})
 }
 
-// The status names the key, and the mistake does not block the deletion of an object without a resource.
+// The status names the key, and the mistake does not block a new object's deletion.
 func TestUnusableTokenIsExplained(t *testing.T) {
 	for _, tc := range []struct{ key, value, want string }{
 		{"Token", token, `Secret token has no key "token"`},
