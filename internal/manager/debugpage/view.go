@@ -39,7 +39,8 @@ func (o *Overview) view(now time.Time, q query, hadController bool) *document {
 
 func (c *Controller) view(now time.Time, q query) *document {
 	alone := Overview{Controllers: []Controller{*c}}
-	return &document{title: "Controller " + c.Name, up: q.link(Path), updated: now, query: q, sections: append(alone.summary(now, q, true), c.section(now, q, false))}
+	sections := append(alone.summary(now, q, true), c.section(now, q, false))
+	return &document{title: "Controller " + c.Name, up: q.link(Path), updated: now, query: q, sections: sections}
 }
 
 // section shows a controller and its objects. If short is set, it shows only the first ones, and
