@@ -23,9 +23,9 @@ import (
 // condition in every reconcile, even if it sets Ready only when that is not False yet.
 var errObjection = errors.New("the reconciler returned nil, which means ready, but set")
 
-// objection returns an error if conditions, as the work has left them, contain an objection.
-func (s *statusCall) objection(conditions []metav1.Condition) error {
-	for _, c := range conditions {
+// objection returns an error if the conditions that the work has left contain an objection.
+func (s *statusCall) objection() error {
+	for _, c := range *s.fields.conditions {
 		if !deniesReadiness(c) || hasSameVerdict(s.before.conditions, c) || s.recorded.saved.has(c) {
 			continue
 		}
