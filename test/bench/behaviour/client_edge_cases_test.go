@@ -6,6 +6,7 @@ package behaviour
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"testing"
@@ -14,8 +15,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -47,8 +50,43 @@ func clientEdgeCases() []testCase {
 		{name: "the errors of a client of one namespace", run: namespacedClientErrors},
 		{name: "a client of the empty namespace", run: emptyNamespacedClient,
 			why: "a namespaced client with the empty namespace allows all"},
+		{name: "a version that is no longer served", run: versionNoLongerServed,
+			why: "a request in a version that is no longer served returns NoMatch instead of NotFound"},
 	})
 	return slices.Concat(cases, clientPatchCases(), clientSubresourceCases(), controllerutilCases())
+}
+
+// versionNoLongerServed checks whether an object looks deleted after the client's version has gone.
+func versionNoLongerServed(t *testing.T, o *outcome) {
+	definition := crd("fossils", "Fossil", "Namespaced")
+	versions, _, err := unstructured.NestedSlice(definition.Object, "spec", "versions")
+	must(t, err)
+	other := maps.Clone(versions[0].(map[string]any))
+	other["name"], other["storage"] = "v1beta1", false
+	must(t, unstructured.SetNestedSlice(definition.Object, append(versions, other), "spec", "versions"))
+	must(t, install(definition))
+
+	obj := widget(namespace(t), "a")
+	obj.SetKind("Fossil")
+	isServed := func() bool {
+		_, err := newClient(t).RESTMapper().RESTMapping(obj.GroupVersionKind().GroupKind(), "v1")
+		return !meta.IsNoMatchError(err)
+	}
+	if !within(timeout, isServed) {
+		t.Fatal("discovery does not list v1")
+	}
+	c := newClient(t)
+	must(t, c.Create(t.Context(), obj))
+
+	stopServing := []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":false}]`)
+	must(t, c.Patch(t.Context(), definition, client.RawPatch(types.JSONPatchType, stopServing)))
+	if !within(timeout, func() bool { return !isServed() }) {
+		t.Fatal("discovery still lists v1")
+	}
+
+	want := perLibrary{upstream: "NotFound", wherry: "no match"}
+	o.expect(t, "get", c.Get(t.Context(), client.ObjectKeyFromObject(obj), obj.DeepCopy()), want)
+	o.expect(t, "delete", c.Delete(t.Context(), obj), want)
 }
 
 // negativeLimit checks that a negative limit does not override an earlier one.
