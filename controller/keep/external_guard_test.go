@@ -218,6 +218,22 @@ func TestUnconfirmedDeletionOfANewResourceWaits(t *testing.T) {
 	}
 }
 
+// The generated fault tests wait only a little longer than CreateWait.
+func TestUnconfirmedDeletionEndsWithCreateWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.external.CreateWait = 3 * time.Second
+		p.wantEnsure("Reconciled", totalCreations(1))
+		p.wantReconcile("Retrying", deleteWith(p, failWithTimeout))
+		p.recordVisible = false
+
+		result := p.wantDelete("Deleting", totalDeletions(0))
+		expect.Equal(t, "RequeueAfter", result.RequeueAfter, 4*time.Second) // a stored time is rounded down
+		time.Sleep(result.RequeueAfter)
+		p.wantDelete("Reconciled", totalDeletions(0))
+	})
+}
+
 // deleteWith returns work that calls Delete with remove.
 func deleteWith(p *providerFixture, remove func() error) siteWork {
 	return func(ctx context.Context, site *Site) (reconcile.Result, error) {
