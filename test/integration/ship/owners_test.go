@@ -138,6 +138,20 @@ func TestCRDOfAnotherTool(t *testing.T) {
 	f.wantBindings("after make undeploy", "")
 }
 
+// Flux may record a release in another namespace than it installs into, so the release's CRD must not
+// pass for one that helm uninstall has left.
+func TestCRDOfAHelmReleaseOfFlux(t *testing.T) {
+	f := newFixture(t)
+	f.setBases(backups)
+	f.send("create", withMetadata("labels: {helm.toolkit.fluxcd.io/name: crds}, annotations: "+
+		"{meta.helm.sh/release-name: crds, meta.helm.sh/release-namespace: default, helm.sh/resource-policy: keep}", backups))
+
+	out := f.mustMake("uninstall", backups)
+
+	expect.Contains(t, "output", out, "belongs to the Flux HelmRelease crds")
+	f.kubectl("get crd backups.acme.io")
+}
+
 // make uninstall deletes nothing that another installation needs, even if CONFIG has no CRDs.
 func TestUninstallBesideAnotherInstallation(t *testing.T) {
 	f := newFixture(t)

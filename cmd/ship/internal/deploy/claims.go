@@ -29,11 +29,12 @@ var helmMark = mark{tool: "Helm release", key: "meta.helm.sh/release-name"}
 
 // marks lists the most specific marks first, because an object can have several.
 var marks = []mark{
+	// Flux can keep the records of a release in another namespace, where we would not find them.
+	{tool: "Flux HelmRelease", key: "helm.toolkit.fluxcd.io/name", isLabel: true},
 	helmMark,
 	{tool: "Argo CD application", key: "argocd.argoproj.io/tracking-id"},
 	{tool: "Argo CD application", key: "argocd.argoproj.io/instance", isLabel: true},
 	{tool: "Flux Kustomization", key: "kustomize.toolkit.fluxcd.io/name", isLabel: true},
-	{tool: "Flux HelmRelease", key: "helm.toolkit.fluxcd.io/name", isLabel: true},
 	{tool: "OLM operator", key: "olm.owner", isLabel: true},
 	// Argo CD used this label by default before version 3.0, but many others set it too.
 	{tool: "Argo CD application", key: "app.kubernetes.io/instance", isLabel: true, managerPrefix: "argocd-"},
