@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
@@ -60,4 +61,26 @@ func TestPodReasonKeepsTheError(t *testing.T) {
 			expect.Equal(t, "pods are listed", reader.lists > 0, tc.wantAdded != "")
 		})
 	}
+}
+
+// A workload that waits for an unbound PVC names that PVC's storage class, and no other PVC's.
+func TestReadinessNamesAMistypedStorageClass(t *testing.T) {
+	t.Parallel()
+	ns := namespace(t)
+	mounted, unrelated := newPVC(ns), newPVC(ns)
+	mounted.Name, mounted.Spec.StorageClassName = "mounted", new("fsat")
+	unrelated.Name, unrelated.Spec.StorageClassName = "unrelated", new("other")
+	claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: mounted.Name}
+	web := deployment(ns, "web", 1)
+	web.Spec.Template.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}}}
+	pod := &corev1.Pod{ObjectMeta: objectMeta(ns, "single"), Spec: web.Spec.Template.Spec}
+	create(t, mounted, unrelated, web, pod)
+
+	for _, workload := range []client.Object{web, pod} {
+		ready := func() error { return keep.Ready(unrelated, keep.With(mounted, keep.Retain), workload) }
+		awaitState(t, workload, ready, "Reconciling ChildNotReady", `PVC mounted stays unbound, check that the storage class "fsat" exists`)
+	}
+
+	// The PVC alone stays ready, because its class may bind it only once a pod needs it.
+	expect.ErrorIs(t, "the PVC alone", keep.Ready(mounted), nil)
 }
