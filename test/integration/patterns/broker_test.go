@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -34,12 +36,15 @@ func TestBroker(t *testing.T) {
 		"parallel policy":      testParallelPolicyStopsAHealthyMember,
 		"eviction":             testBrokerAllowsOneEviction,
 		"broken image":         testBrokerNamesABrokenImage,
+		"mistyped class":       testBrokerNamesAMistypedClass,
 		"drain":                testBrokerDrainsBeforeItShrinks,
 		"drain without answer": testBrokerKeepsItsSizeWithoutAnAnswer,
 		"drain and growth":     testBrokerDrainSurvivesAReplacement,
 		"broken new member":    testBrokerDropsAMemberThatNeverStarted,
 		"refused growth":       testRefusedGrowthHoldsBackRollouts,
+		"successor":            testNewBrokerGetsTheOldData,
 		"lost claim":           testBrokerMemberIsReseeded,
+		"reported claim":       testBrokerReportsALostClaim,
 		"deleting policies":    testDeletingPoliciesOfAStatefulSet,
 		"settled":              testSettledBrokerReadsNoPodOrClaim,
 	} {
@@ -178,6 +183,29 @@ func testBrokerNamesABrokenImage(t *testing.T) {
 	expect.Equal(t, "the second member's pod", f.pods()["queue-1"], before["queue-1"])
 }
 
+// The status names a storage class that does not exist, and the guide's steps correct it.
+func testBrokerNamesAMistypedClass(t *testing.T) {
+	f := startBrokerOperator(t, false)
+	f.broker.Spec.StorageClass = new("fsat")
+	create(t, f.broker)
+	f.awaitStatus("ChildNotReady", `the storage class "fsat"`, "Pod queue-0 is not ready", "unbound")
+
+	f.deleteBroker()
+	f.delete(f.claim(0))
+	f.broker = newBroker(f.namespace)
+	create(t, f.broker)
+	f.awaitMembers(3)
+}
+
+// deleteBroker returns once the Broker and its pods are gone.
+func (f *brokerFixture) deleteBroker() {
+	f.Helper()
+	harness.Must(f, live.Delete(f.Context(), f.broker, client.PropagationPolicy(metav1.DeletePropagationForeground)))
+	harness.Within(f, harness.Timeout, "the Broker is gone", func() bool {
+		return apierrors.IsNotFound(reload(f.T, f.broker)) && len(f.pods()) == 0
+	})
+}
+
 // A member stops only once it is empty. Its PVC stays, and it gets that PVC back when it returns.
 func testBrokerDrainsBeforeItShrinks(t *testing.T) {
 	f := newBrokerFixture(t, false)
@@ -261,6 +289,26 @@ func testRefusedGrowthHoldsBackRollouts(t *testing.T) {
 	expect.Equal(t, "the image after the growth is undone", image(), "example.com/broker:2")
 }
 
+// A new Broker of the same name gets the old PVCs and their password, but never a new password.
+func testNewBrokerGetsTheOldData(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	claims, secrets := f.claims(), f.uids(&corev1.SecretList{})
+
+	f.deleteBroker()
+	f.broker = newBroker(f.namespace)
+	create(t, f.broker)
+	f.awaitMembers(3)
+	expect.Equal(t, "the PVCs", f.claims(), claims)
+	expect.Equal(t, "the Secrets", f.uids(&corev1.SecretList{}), secrets)
+
+	time.Sleep(time.Second) // the PVCs must be older than the next Broker, and timestamps count seconds
+	f.deleteBroker()
+	f.delete(&corev1.Secret{ObjectMeta: objectMeta(f.namespace, "queue-password")})
+	f.broker = newBroker(f.namespace)
+	create(t, f.broker)
+	f.awaitStatus("DataMissing", "queue-password")
+}
+
 // loseClaim deletes a member's PVC and its pod, and returns once Kubernetes has made an empty PVC.
 func (f *brokerFixture) loseClaim(ordinal int) {
 	f.Helper()
@@ -281,6 +329,19 @@ func testBrokerMemberIsReseeded(t *testing.T) {
 	f.loseClaim(1)
 
 	f.change(`{"config":"new"}`)
+	f.awaitMembers(3)
+}
+
+// With ReportLostClaims, the empty PVC that Kubernetes makes counts as lost until it is given up.
+func testBrokerReportsALostClaim(t *testing.T) {
+	f := newBrokerFixture(t, true)
+
+	f.loseClaim(1)
+
+	f.change(`{"config":"new"}`)
+	message := f.awaitStatus("DataMissing", "data-queue-1", "wherry.dev/give-up=")
+	_, value, _ := strings.Cut(message, "wherry.dev/give-up=")
+	mergePatch(t, f.broker, `{"metadata":{"annotations":{"wherry.dev/give-up":"`+value+`"}}}`)
 	f.awaitMembers(3)
 }
 

@@ -49,6 +49,7 @@ var apiVersions = map[string]string{
 	"RemoteApp":   "patterns.example.com/v1",
 	"Instance":    "patterns.example.com/v1",
 	"Account":     "patterns.example.com/v1",
+	"Broker":      "patterns.example.com/v1",
 }
 
 // expand replaces the variables of a manifest. Valid objects and children can also use $name.
