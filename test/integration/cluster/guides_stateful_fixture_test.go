@@ -23,7 +23,7 @@ func newStatefulFixture(t *testing.T) statefulFixture {
 	f := statefulFixture{newSiteFixture(t)}
 	f.changeSpec(`{"image":"blog:1"}`)
 	create(t, f.login())
-	f.grantRBACOf(f.site.Namespace, "children.go", "data.go", "stages.go", "status/pods.go")
+	f.grantRBACOf(f.site.Namespace, "children.go", "data.go", "stages.go")
 	f.holdJobs()
 	return f
 }

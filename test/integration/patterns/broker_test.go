@@ -191,7 +191,7 @@ func testBrokerNamesAMistypedClass(t *testing.T) {
 	f.awaitStatus("ChildNotReady", `the storage class "fsat"`, "Pod queue-0 is not ready", "unbound")
 
 	f.deleteBroker()
-	f.delete(f.claim(0))
+	f.delete(f.claim(0), &corev1.Secret{ObjectMeta: objectMeta(f.namespace, "queue-password")})
 	f.broker = newBroker(f.namespace)
 	create(t, f.broker)
 	f.awaitMembers(3)
