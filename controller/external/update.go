@@ -42,12 +42,10 @@ func (r run[O, R]) update(ctx context.Context, current R) error {
 
 // planFor calls the author's functions for a resource from a lookup.
 func (r run[O, R]) planFor(ctx context.Context, current R) (p plan[R], err error) {
-	if r.SetStatus != nil {
-		// Stalled must not hold the update back, because the update may be the only cure.
-		p.stalled = r.SetStatus(ctx, r.obj, current)
-		if p.stalled != nil && !isStalled(p.stalled) {
-			return plan[R]{}, p.stalled
-		}
+	// Stalled must not hold the update back, because the update may be the only cure.
+	p.stalled = r.setStatus(ctx, current)
+	if p.stalled != nil && !isStalled(p.stalled) {
+		return plan[R]{}, p.stalled
 	}
 
 	p.desired, err = r.mutated(ctx, current)
@@ -59,6 +57,19 @@ func (r run[O, R]) planFor(ctx context.Context, current R) (p plan[R], err error
 	p.complete, p.version, err = r.withWriteOnly(ctx, p.desired)
 	p.isNewVersion = r.SentVersion != nil && *r.SentVersion(r.obj) != p.version
 	return p, err
+}
+
+// setStatus calls SetStatus, and preserves the sent version in case that assigns a new status.
+func (r run[O, R]) setStatus(ctx context.Context, current R) error {
+	if r.SetStatus == nil {
+		return nil
+	}
+
+	if r.SentVersion != nil {
+		version := *r.SentVersion(r.obj)
+		defer func() { *r.SentVersion(r.obj) = version }()
+	}
+	return r.SetStatus(ctx, r.obj, current)
 }
 
 // sendAndVerify carries out a plan, and returns the plan for the result. It succeeds only if a lookup
