@@ -102,7 +102,7 @@ func TestGeneratedUpgradeTest(t *testing.T) {
 	})
 	t.Run("that is accepted", func(t *testing.T) {
 		const accepted = `"v1.2.0": {"stale"}, "v1.3.0": {"Service default/website-sample: abandoned"},`
-		insertAfter(t, filepath.Join(dir, "test/e2e/e2e_test.go"), "accepted := map[string][]string{", accepted)
+		insertAfter(t, filepath.Join(dir, "test/e2e/upgrade_from_tag_test.go"), "accepted := map[string][]string{", accepted)
 
 		project.mustPass(t)
 	})

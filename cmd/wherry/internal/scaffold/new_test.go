@@ -215,3 +215,22 @@ func TestFirstKindHasTestFaults(t *testing.T) {
 		wantOnceInFile(t, files, "internal/controller/box_controller.go", "stops there, with Ready=True")
 	}
 }
+
+// Only a new project gets the upgrade test. It must stay out of the Base, because wherry upgrade
+// --scaffold would merge it into projects whose samples or latest tag cannot pass it.
+func TestUpgradeTestIsNotMerged(t *testing.T) {
+	for template, wantStart := range map[string]string{"": "operator := start(t)", externalTemplate: ":= startWithProvider(t)"} {
+		options := New{From: thisCheckout(t), Module: "a.io/a", Group: "a.io", Kind: "Box", Template: template}
+
+		p, _, err := options.WholeDraft(t.TempDir())
+
+		must(t, err)
+		for name, text := range BaseOf(p.Files) {
+			if strings.Contains(string(text), "func TestUpgradeFromTag(") {
+				t.Errorf("with the template %q, the Base has TestUpgradeFromTag in %s, want it in no merged file", template, name)
+			}
+		}
+		must(t, p.Files.Flush())
+		wantOnceInFile(t, readProject(t, p.Files.Dir), "test/e2e/upgrade_from_tag_test.go", wantStart)
+	}
+}

@@ -91,9 +91,13 @@ func addFromTemplate(p *project.Project, v project.Values, template string) (res
 }
 
 // giveProviderToUpgradeTest connects the operator in TestUpgradeFromTag to the fake provider, without
-// which an external kind's sample would never become ready. It leaves an edited test alone.
+// which an external kind's sample would never become ready. It does nothing if the user has edited
+// that test, or if the project is too old to have it.
 func giveProviderToUpgradeTest(p *project.Project) error {
-	const name, next = "test/e2e/e2e_test.go", "\n\toperator.CheckUpgrade(t, operator.CreateSamples(t)"
+	const name, next = "test/e2e/upgrade_from_tag_test.go", "\n\toperator.CheckUpgrade(t, operator.CreateSamples(t)"
+	if !p.Files.Has(name) {
+		return nil
+	}
 	text, err := p.Files.Read(name)
 	if err != nil {
 		return err
