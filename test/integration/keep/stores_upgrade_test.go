@@ -1,0 +1,44 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// A new release of the operator brings its child's CRD with a new version, and uses that version at
+// once. Until the first stage has been applied, the child cannot be read, but it is not lost.
+func TestCustomResourceInAnUnservedVersionIsNotLost(t *testing.T) {
+	f := newFixture(t)
+	const schema = "schema: {openAPIV3Schema: {type: object}}"
+	newCRD := thingCRDYAML.with("spec.versions",
+		"[{name: v1, served: true, storage: true, "+schema+"}, {name: v2, served: true, storage: false, "+schema+"}]")
+	newThing := manifest(strings.Replace(string(thingYAML), "/v1", "/v2", 1))
+
+	owner := f.clusterScopedOwner()
+	apply := func(ctx context.Context, crd, thing manifest) error {
+		set, child := f.holderSet(), f.object(thing)
+		set.Kinds[len(set.Kinds)-1] = unstructuredList(child.GetAPIVersion(), "ThingList")
+		return set.ApplyStages(ctx, liveClient, owner,
+			[]client.Object{keep.With(f.object(crd), keep.Retain)}, []client.Object{keep.With(child, keep.Retain, keep.NoStatus)})
+	}
+	f.waitUntil("the old release succeeds", func() error { return apply(t.Context(), thingCRDYAML, thingYAML) })
+	uid := f.getStored(thingYAML).GetUID()
+
+	f.waitUntil("the new release succeeds", func() error {
+		err := apply(t.Context(), newCRD, newThing)
+		if _, reason, _ := keep.StateOf(err); reason == "DataMissing" {
+			t.Fatalf("a child that exists is reported as lost: %v", err)
+		}
+		return err
+	})
+
+	expect.Equal(t, "the child's UID", f.getStored(newThing).GetUID(), uid)
+}
