@@ -42,3 +42,25 @@ func TestCustomResourceInAnUnservedVersionIsNotLost(t *testing.T) {
 
 	expect.Equal(t, "the child's UID", f.getStored(newThing).GetUID(), uid)
 }
+
+// Without Status, only the owner's annotation names a custom resource. That must be enough to trust
+// the first read, which a cache can answer.
+func TestSettledCustomResourceIsReadOnce(t *testing.T) {
+	f := newFixture(t)
+	reads := 0
+	counting := f.clientWithHook(func(verb string, obj client.Object) error {
+		if verb == "get" && obj.GetName() == "db" {
+			reads++
+		}
+		return nil
+	})
+	apply := func() error {
+		return storeSet.Apply(t.Context(), counting, f.site, keep.With(f.object(unknownYAML), keep.Retain))
+	}
+	f.must(apply())
+	reads = 0
+
+	f.must(apply())
+
+	expect.Equal(t, "reads of the child", reads, 1)
+}
