@@ -12,7 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 )
 
 // An objection is a condition in which the work says that the object is not ready, although it
@@ -39,9 +39,9 @@ func (s *statusCall) objection() error {
 // because many reconcilers set it when they begin.
 func deniesReadiness(c metav1.Condition) bool {
 	if c.Status == metav1.ConditionTrue {
-		return c.Type == outcome.TypeStalled
+		return c.Type == names.Stalled
 	}
-	return c.Type == outcome.TypeReady
+	return c.Type == names.Ready
 }
 
 // hasSameVerdict reports whether conditions contain c, apart from its time and generation.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
-	"github.com/wherry-dev/wherry/controller/keep/internal/record"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
@@ -60,7 +60,7 @@ func rejectedFields(obj client.Object, writeErr error, oldStatus, newStatus json
 // whether it did. The annotations still have the record.
 func dropRejectedRecord(writeErr error, newStatus jsontree.Object) bool {
 	conditions, _ := newStatus["conditions"].([]any)
-	index := slices.IndexFunc(conditions, func(c any) bool { return jsontree.StringAt(c, "type") == record.ConditionType })
+	index := slices.IndexFunc(conditions, func(c any) bool { return jsontree.StringAt(c, "type") == names.HasData })
 	concernsRecord := func(cause metav1.StatusCause) bool {
 		field := strings.TrimPrefix(cause.Field, "status.")
 		return field == "conditions" || strings.HasPrefix(field, "conditions["+strconv.Itoa(index)+"]")

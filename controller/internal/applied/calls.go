@@ -26,8 +26,8 @@ import (
 //
 // The zero value is ready to use. A Calls is safe for concurrent use.
 type Calls struct {
-	// Loops remembers disputes from one reconcile to the next. It may be nil.
-	Loops *Loops
+	// Memory outlasts the reconcile. It is nil outside a controller.
+	Memory *Memory
 
 	mu      sync.Mutex
 	records []*record // in the order of Begin; only ever appended to
@@ -84,7 +84,7 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 
 // checkDisputes looks for a harmful dispute between two calls for the same set, and returns the
 // first child involved in one. A dispute is harmful if deleting the child would lose data, or if
-// the calls would create and delete it forever. Loops are also recorded in c.Loops. The caller must
+// the calls would create and delete it forever. Loops are also recorded in c.Memory. The caller must
 // hold c.mu.
 func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, harmful bool) {
 	dropped := earlier.prunedBy(later)    // wanted only by the earlier call
@@ -94,7 +94,7 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 		// If each call prunes the other's children and one of them was only just created, this can't be a
 		// replacement. Treat it as a loop without waiting for it to repeat.
 		if len(added) > 0 && slices.Contains(earlier.Created, want.Child) {
-			c.Loops.recordCertainLoop(later, want.Child)
+			c.Memory.loops().recordCertainLoop(later, want.Child)
 			return want.Child, true
 		}
 
@@ -105,7 +105,7 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 
 		// Earlier reconciles may have revealed a loop. Each rejection renews our record of that loop,
 		// which would otherwise expire.
-		isKnownLoop := c.Loops.renewIfKnown(later, want.Child)
+		isKnownLoop := c.Memory.loops().renewIfKnown(later, want.Child)
 		if isKnownLoop {
 			return want.Child, true
 		}
@@ -119,7 +119,7 @@ func (c *Calls) checkDisputes(earlier *record, later *Call) (disputed Child, har
 			return want.Child, true
 		}
 
-		isKnownLoop := c.Loops.renewIfKnown(later, want.Child)
+		isKnownLoop := c.Memory.loops().renewIfKnown(later, want.Child)
 		if isKnownLoop {
 			return want.Child, true
 		}
@@ -145,7 +145,7 @@ func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	return c.holdersToRetain(call)
 }
 
-// countUndone gathers evidence of loops after call has ended. It reports to c.Loops each child that
+// countUndone gathers evidence of loops after call has ended. It reports to c.Memory each child that
 // one call for the set deleted although another needed it. deleted lists the children that call
 // deleted. The caller must hold c.mu.
 func (c *Calls) countUndone(call *Call, deleted []Child) {
@@ -167,7 +167,7 @@ func (c *Calls) countUndone(call *Call, deleted []Child) {
 	}
 
 	for child := range undone {
-		c.Loops.count(call, child)
+		c.Memory.loops().count(call, child)
 	}
 }
 

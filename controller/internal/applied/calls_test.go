@@ -150,10 +150,10 @@ const (
 
 // firstRejectedReconcile repeats steps in up to ten reconciles, each after a pause. It returns the
 // number of the first in which a call is rejected, counting from 1, or never.
-func firstRejectedReconcile(loops *Loops, generation int64, pause time.Duration, steps ...step) int {
+func firstRejectedReconcile(memory *Memory, generation int64, pause time.Duration, steps ...step) int {
 	for number := 1; number <= 10; number++ {
 		time.Sleep(pause)
-		calls := &Calls{Loops: loops}
+		calls := &Calls{Memory: memory}
 		for _, step := range steps {
 			call := callForSet("set", step.wants...)
 			call.Owner.Generation = generation
@@ -189,7 +189,7 @@ func TestThreeUndoneDeletionsAreALoop(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				got := firstRejectedReconcile(&Loops{}, oldGeneration, test.pause, test.steps...)
+				got := firstRejectedReconcile(&Memory{}, oldGeneration, test.pause, test.steps...)
 				expect.Equal(t, "first rejected reconcile", got, test.wantRejectedAt)
 			})
 		})
@@ -209,19 +209,19 @@ func TestLoopIsRememberedForAnHour(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				loops := &Loops{}
-				firstRejectedReconcile(loops, oldGeneration, noPause, test.loop...)
+				memory := &Memory{}
+				firstRejectedReconcile(memory, oldGeneration, noPause, test.loop...)
 
 				// wantsA and wantsB have no effects, so only a remembered loop gets them rejected.
-				got := firstRejectedReconcile(loops, newGeneration, noPause, wantsA, wantsB)
+				got := firstRejectedReconcile(memory, newGeneration, noPause, wantsA, wantsB)
 				expect.Equal(t, "first rejection in a new generation", got, test.wantInNewGeneration)
 
 				for range 2 { // Each rejection renews the hour.
-					got = firstRejectedReconcile(loops, oldGeneration, 59*time.Minute, wantsA, wantsB)
+					got = firstRejectedReconcile(memory, oldGeneration, 59*time.Minute, wantsA, wantsB)
 					expect.Equal(t, "first rejection after 59 minutes", got, 1)
 				}
 
-				got = firstRejectedReconcile(loops, oldGeneration, 61*time.Minute, wantsA, wantsB)
+				got = firstRejectedReconcile(memory, oldGeneration, 61*time.Minute, wantsA, wantsB)
 				expect.Equal(t, "first rejection after 61 minutes", got, never)
 			})
 		})

@@ -20,13 +20,13 @@ var _ reads.Tracker = watcher[string]{}
 // whose reads cannot be tracked. Unless Owns or Watches covers the kind, it warns, once per
 // controller, that changes to these children will go unnoticed.
 func (w watcher[request]) ChildIsUntracked(ctx context.Context, kind schema.GroupKind) {
-	loops, declared := applied.From(ctx).Loops, w.readSet.run.declared
+	memory, declared := applied.From(ctx).Memory, w.readSet.run.declared
 	isOwned := slices.ContainsFunc(declared.Owns, func(own Owned) bool { return declared.hasKind(own.Object, kind) })
-	if loops == nil || isOwned || declared.watches(kind) {
+	if memory == nil || isOwned || declared.watches(kind) {
 		return
 	}
 
-	loops.Untracked.Do(func() {
+	memory.Warnings.Untracked.Do(func() {
 		log.FromContext(ctx).Info("TrackReads does not watch children that are applied with a client without the manager's cache, "+
 			"so an edit or a deletion of one starts no reconcile",
 			"kind", kind.Kind, "remedy", "add Owns or Watches for each of their kinds")

@@ -18,6 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/internal/reads"
@@ -73,8 +74,8 @@ func (c *child) listClaims(ctx context.Context) ([]kinds.PVCFields, error) {
 		log.FromContext(ctx).Info("The PVCs of a StatefulSet cannot be listed, so their data is not guarded",
 			"child", c.String(), "cause", err.Error(), "remedy", "allow the operator to list persistentvolumeclaims")
 	}
-	if loops := applied.From(ctx).Loops; loops != nil {
-		loops.UnlistedClaims.Do(warn)
+	if memory := applied.From(ctx).Memory; memory != nil {
+		memory.Warnings.UnlistedClaims.Do(warn)
 	} else {
 		warn()
 	}
@@ -90,7 +91,7 @@ func (c *child) checkClaims(ctx context.Context, before, after any) error {
 	}
 
 	if name := statefulSetFields(before).TerminatingClaim(statefulSetFields(after), pvcs); name != "" {
-		return outcome.Deleting("ChildDeleting", "it waits while its PVC %s is being deleted, because that member would start "+
+		return outcome.Deleting(names.ReasonChildDeleting, "it waits while its PVC %s is being deleted, because that member would start "+
 			"on an empty volume: if a pod still uses the PVC, save the data that you need, and then delete the pod", name)
 	}
 	return nil

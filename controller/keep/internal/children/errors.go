@@ -12,6 +12,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
@@ -47,7 +48,9 @@ func conflictBecause(id ownership.ID, cause error) error {
 }
 
 // refused returns a Stalled error with the reason Refused, for a child that cannot be applied.
-func refused(format string, args ...any) error { return outcome.Stalled("Refused", format, args...) }
+func refused(format string, args ...any) error {
+	return outcome.Stalled(names.ReasonRefused, format, args...)
+}
 
 // refusedIfRejected wraps err with refused if the server would reject the same write again. It
 // returns any other error, including nil, unchanged.

@@ -14,6 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 )
@@ -56,7 +57,7 @@ func (c *child) confirmOwnerOfData(ctx context.Context) error {
 		return fmt.Errorf("ask the server whether the owner still exists: %w", err)
 	}
 	if isGone || (stored != nil && stored.GetDeletionTimestamp() != nil) {
-		return outcome.Deleting("Deleting", "the child is not created, because the owner was deleted or is in another cluster")
+		return outcome.Deleting(names.ReasonDeleting, "the child is not created, because the owner was deleted or is in another cluster")
 	}
 	return nil
 }

@@ -5,33 +5,26 @@ package desired
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
-	"github.com/wherry-dev/wherry/controller/keep/internal/record"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 )
-
-// isBookkeeping reports whether an annotation of an owner concerns only package keep. Programs copy
-// their owner's annotations into pod templates, where each change of these would restart the pods.
-func isBookkeeping(name string) bool {
-	isOfExternal := strings.HasPrefix(name, "external.wherry.dev/") || strings.Contains(name, ".external.wherry.dev/")
-	return isOfExternal || name == record.Annotation || name == record.GiveUpAnnotation
-}
 
 // labelFields are the well-known maps that hold labels or select by them.
 var labelFields = []string{"labels", "matchLabels", "nodeSelector", "selector"}
 
-// dropBookkeeping removes the copies of the bookkeeping from content, if the owner has any. It
-// always removes a mark, which counts as proof and so must not come from the owner's spec.
+// dropBookkeeping removes the copies of keep's own annotations from content, if the owner has any.
+// Programs copy their owner's annotations into pod templates, where each change of these would restart
+// the pods. A mark is always removed, because it counts as proof and so must not come from the spec.
 func dropBookkeeping(content jsontree.Object, ownersAnnotations map[string]string) {
 	annotations, _ := jsontree.At(content, "metadata", "annotations").(jsontree.Object)
-	if _, hasMark := annotations[record.Annotation]; hasMark {
+	if _, hasMark := annotations[names.DataAnnotation]; hasMark {
 		dropAnnotations(content)
 		return
 	}
 
 	for name := range ownersAnnotations {
-		if isBookkeeping(name) {
+		if names.IsBookkeeping(name) {
 			dropAnnotations(content)
 			return
 		}
@@ -45,7 +38,7 @@ func dropAnnotations(object jsontree.Object) (hasDropped bool) {
 	for name, value := range object {
 		switch value := value.(type) {
 		case string:
-			if isBookkeeping(name) {
+			if names.IsBookkeeping(name) {
 				delete(object, name)
 				hasDropped = true
 			}

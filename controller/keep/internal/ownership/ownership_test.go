@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -52,12 +53,12 @@ const correct = "<correct>"
 // classifyIn classifies an object with these marks as the owner's child in the given namespace.
 func (m marks) classifyIn(namespace string) Stored {
 	child := childIn(namespace)
-	labels := map[string]string{SetLabel: m.setLabel, OwnerLabel: m.ownerLabel}
+	labels := map[string]string{names.SetLabel: m.setLabel, names.OwnerLabel: m.ownerLabel}
 	if m.setLabel == correct {
-		labels[SetLabel] = owner.Set
+		labels[names.SetLabel] = owner.Set
 	}
 	if m.ownerLabel == correct {
-		labels[OwnerLabel] = child.Label
+		labels[names.OwnerLabel] = child.Label
 	}
 	return child.Classify(&metav1.ObjectMeta{Labels: labels, OwnerReferences: m.refs})
 }
@@ -92,7 +93,7 @@ func TestClassify(t *testing.T) {
 		"our plain reference":   {marks: marks{refs: ourRef}, want: Orphaned, wantElsewhere: Orphaned},
 		"other plain reference": {marks: marks{refs: otherRef}, want: Unowned, wantElsewhere: Unowned},
 		"copied set label":      {marks: marks{setLabel: correct}, want: Unowned, wantElsewhere: Unowned},
-		"copied retained label": {marks: marks{setLabel: RetainedSet}, want: Unowned, wantElsewhere: Unowned},
+		"copied retained label": {marks: marks{setLabel: names.RetainedSet}, want: Unowned, wantElsewhere: Unowned},
 		"shared with another owner": {
 			marks: marks{refs: slices.Concat(ourRef, otherRef)},
 			want:  Unowned, wantElsewhere: Unowned,
@@ -102,11 +103,11 @@ func TestClassify(t *testing.T) {
 			want:  Released, wantElsewhere: Owned,
 		},
 		"retained": {
-			marks: marks{setLabel: RetainedSet, ownerLabel: correct},
+			marks: marks{setLabel: names.RetainedSet, ownerLabel: correct},
 			want:  Retained, wantElsewhere: Retained,
 		},
 		"retained by another owner": {
-			marks: marks{setLabel: RetainedSet, ownerLabel: "other"},
+			marks: marks{setLabel: names.RetainedSet, ownerLabel: "other"},
 			want:  ForeignLabel, wantElsewhere: ForeignLabel,
 		},
 		"restored from a backup": {
@@ -150,7 +151,7 @@ func TestLabelsOfAControlledChildSayWhatIsDue(t *testing.T) {
 	}{
 		"both labels":    {marks: marks{setLabel: correct, ownerLabel: correct}, wantMarked: true},
 		"no owner label": {marks: marks{setLabel: correct}},
-		"retained":       {marks: marks{setLabel: RetainedSet, ownerLabel: correct}},
+		"retained":       {marks: marks{setLabel: names.RetainedSet, ownerLabel: correct}},
 		"another set":    {marks: marks{setLabel: "other", ownerLabel: correct}, wantFirstApply: true},
 		"no labels":      {marks: marks{}, wantFirstApply: true},
 	}

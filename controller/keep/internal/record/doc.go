@@ -12,13 +12,5 @@
 //   - An annotation on each protected child, called its mark, survives the owner's recreation. A
 //     custom resource gets no mark, because it may be an owner with a record of its own.
 //
-// # The format
-//
-// All three places hold one word for each set of children, separated by spaces:
-//
-//	NAME.SET.UID=CHILD.INSTANCE,CHILD.INSTANCE?
-//
-// Each part is a short hash: of the owner's kind and name, the FieldOwner, the owner's UID, the
-// child's owner label, and the child's UID. A question mark means that the owner has only inherited
-// the entry. The format is stored in clusters, so it must never change.
+// All three have the format of names.DataAnnotation.
 package record

@@ -7,19 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
-)
-
-// These names are stored in clusters, so they must never change.
-const (
-	// Annotation holds the record on an owner, and the mark on a child.
-	Annotation = "wherry.dev/data"
-
-	// GiveUpAnnotation is set on an owner by a person who accepts the loss of some children.
-	GiveUpAnnotation = "wherry.dev/give-up"
-
-	// ConditionType is the condition whose message holds the record.
-	ConditionType = "HasData"
 )
 
 const inheritedSuffix = "?"
@@ -41,13 +30,11 @@ type key struct{ name, set, uid string }
 
 func keyOf(owner *ownership.Owner, fieldOwner string) key {
 	return key{
-		name: shortHash(owner.Kind.String() + "/" + owner.Key.Name),
-		set:  shortHash(fieldOwner),
-		uid:  shortHash(string(owner.Object.GetUID())),
+		name: names.RecordHash(owner.Kind.String() + "/" + owner.Key.Name),
+		set:  names.RecordHash(fieldOwner),
+		uid:  names.RecordHash(string(owner.Object.GetUID())),
 	}
 }
-
-func shortHash(text string) string { return ownership.Hash([]byte(text))[:6] }
 
 func (k key) namePrefix() string { return k.name + "." }
 func (k key) setPrefix() string  { return k.namePrefix() + k.set + "." }

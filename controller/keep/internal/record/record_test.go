@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -21,7 +22,7 @@ var owner = ownership.NewOwner(&metav1.ObjectMeta{Namespace: "team", Name: "blog
 	schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"}, "operator", false)
 
 func open(annotation string) *Record {
-	return Open(owner, "operator", map[string]string{Annotation: annotation}, nil)
+	return Open(owner, "operator", map[string]string{names.DataAnnotation: annotation}, nil)
 }
 
 func protect(r *Record, volume int) *Child {
@@ -82,7 +83,7 @@ func TestMessageForManyLossesFitsIntoACondition(t *testing.T) {
 
 	message := r.Loss(r.passed).Error()
 
-	_, value, _ := strings.Cut(message, GiveUpAnnotation+"=")
+	_, value, _ := strings.Cut(message, names.GiveUpAnnotation+"=")
 	expect.Equal(t, "the message fits", len(message) <= 32768, true)
 	expect.Equal(t, "children given up", strings.Count(value, ".")+1, strings.Count(message, " is missing"))
 }
