@@ -69,10 +69,7 @@ func TestPreferencesOfKubectl(t *testing.T) {
 		`[{command: delete, options: [{name: dry-run, default: server}]}, {command: apply, options: [{name: dry-run, default: server}]},` +
 			`{command: get, options: [{name: selector, default: team=mine}]}]`,
 	} {
-		file := filepath.Join(f.dir, "kuberc")
-		writeFile(t, file, "apiVersion: kubectl.config.k8s.io/v1beta1\nkind: Preference\ndefaults: "+defaults)
-		user := f
-		user.env = append(slices.Clone(f.env), "KUBERC="+file)
+		user := f.withPreferences(defaults)
 
 		user.mustMake("deploy", forAllNamespaces("home"), backups)
 		user.mustMake("deploy", restricted)
@@ -82,6 +79,33 @@ func TestPreferencesOfKubectl(t *testing.T) {
 		f.wantBindings("after make undeploy with "+defaults, "")
 		expect.Equal(t, "left with "+defaults, f.kubectl("get crd/backups.acme.io namespace/home --ignore-not-found"), "")
 	}
+}
+
+// A preference for orphaning would leave the operator's pods running after make undeploy. Like the
+// test above, this shows with an older kubectl only that it accepts the flag.
+func TestPreferenceForOrphans(t *testing.T) {
+	f := newFixture(t)
+	f.mustMake("deploy", account("default"))
+	uid := f.kubectl("get serviceaccount manager --output=jsonpath={.metadata.uid}")
+	f.send("create", "apiVersion: v1\nkind: ConfigMap\n"+
+		"metadata: {name: child, ownerReferences: [{apiVersion: v1, kind: ServiceAccount, name: manager, uid: "+uid+"}]}")
+	user := f.withPreferences("[{command: delete, options: [{name: cascade, default: orphan}]}]")
+
+	user.mustMake("undeploy", account("default"))
+
+	// The garbage collector may not have deleted the child yet.
+	if child := f.kubectl("get configmap child --ignore-not-found --output=yaml"); child != "" {
+		expect.Contains(t, "the child, which must keep its owner", child, uid)
+	}
+}
+
+// withPreferences returns the fixture of a user whose kuberc has defaults. The file is in that user's
+// home, because kubectl 1.34 ignores a path in KUBERC.
+func (f fixture) withPreferences(defaults string) fixture {
+	f.t.Helper()
+	writeFile(f.t, filepath.Join(f.dir, ".kube/kuberc"), "apiVersion: kubectl.config.k8s.io/v1beta1\nkind: Preference\ndefaults: "+defaults)
+	f.env = append(slices.Clone(f.env), "KUBERC=", "HOME="+f.dir)
+	return f
 }
 
 // loginScript is a credential plugin. The first time, it prompts, waits for the file "answer", and

@@ -55,7 +55,7 @@ printf '%s\n' "$call" >>writes
 const dropPinnedFlags = `
 for arg; do
 	shift
-	case $arg in --selector= | --dry-run=none | --interactive=false | --wait=true) ;; *) set -- "$@" "$arg" ;; esac
+	case $arg in --selector= | --dry-run=none | --interactive=false | --wait=true | --cascade=background) ;; *) set -- "$@" "$arg" ;; esac
 done
 `
 
