@@ -58,7 +58,7 @@ func (in *Inspection) checkGoFile(name string, text []byte) {
 
 	f.addTypes(path.Dir(name), file)
 	f.isExcluded = isExcluded(path.Base(name), text)
-	if f.isExcluded {
+	if f.isExcluded && !hasOnlyImports(file) {
 		in.addBuildTags(path.Base(name), text)
 	}
 

@@ -5,7 +5,9 @@ package inspect
 
 import (
 	"bytes"
+	"go/ast"
 	"go/build"
+	"go/token"
 	"io"
 	"regexp"
 	"slices"
@@ -47,6 +49,15 @@ func (in *Inspection) addBuildTags(baseName string, text []byte) {
 			in.BuildTags = append(in.BuildTags, tag)
 		}
 	}
+}
+
+// hasOnlyImports reports whether a file declares nothing. Such a file keeps tools in go.mod by importing
+// their main packages, and has a tag, such as generate, because it cannot be compiled.
+func hasOnlyImports(file *ast.File) bool {
+	return !slices.ContainsFunc(file.Decls, func(decl ast.Decl) bool {
+		general, isGeneral := decl.(*ast.GenDecl)
+		return !isGeneral || general.Tok != token.IMPORT
+	})
 }
 
 // isUsersTag reports whether people pass tag to the go command, as they do with e2e.

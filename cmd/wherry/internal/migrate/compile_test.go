@@ -14,6 +14,7 @@ func TestVerdictCoversFilesWithBuildTags(t *testing.T) {
 		"good/good_test.go": "//go:build integration\n\npackage good",
 		"other/ignored.go":  "//go:build ignore" + broken,
 		"other/tools.go":    "//go:build tools" + broken,
+		"other/generate.go": "//go:build generate\n\npackage other\nimport _ \"cmd/gofmt\"",
 		"other/platform.go": "//go:build plan9" + broken,
 		"other/future.go":   "//go:build go1.99" + broken,
 	})
