@@ -133,6 +133,8 @@ func TestCRDOfAnotherTool(t *testing.T) {
 
 	out = f.mustMake("uninstall undeploy", operator, backups)
 	expect.Contains(t, "output", out, "The CRD backups.acme.io and its objects stay")
+	whileRunning, _, _ := strings.Cut(out, `serviceaccount "manager" deleted`)
+	expect.Contains(t, "deletions while the operator can remove finalizers", whileRunning, `"ours" deleted`)
 	expect.Equal(t, "what is left", f.kubectl("get crd,backups --output=jsonpath={.items[*].metadata.name}"), "backups.acme.io theirs")
 	expect.Equal(t, "revision of the CRD", f.kubectl(revision), before)
 	f.wantBindings("after make undeploy", "")
