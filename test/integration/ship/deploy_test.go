@@ -253,8 +253,9 @@ func TestDroppedWebhooksAreDeleted(t *testing.T) {
 	expect.Contains(t, "output", out, "team-backup-defaulting, but it stays")
 }
 
-// Applying a terminating CRD would succeed, but the CRD would then vanish.
-func TestTerminatingCRDIsNotApplied(t *testing.T) {
+// Applying a terminating CRD succeeds, but the CRD then vanishes, so both targets fail. The operator is
+// deployed nevertheless, because the CRD waits for it to remove a finalizer.
+func TestTerminatingCRDIsNoSuccess(t *testing.T) {
 	f := newFixture(t)
 	f.setBases(backups)
 	f.mustMake("install")
@@ -262,14 +263,25 @@ func TestTerminatingCRDIsNotApplied(t *testing.T) {
 	f.send("create", custom("Backup", "v1", "name: held, namespace: default, finalizers: [acme.io/test]"))
 	f.kubectl("delete crd backups.acme.io --wait=false")
 
-	for _, target := range []string{"deploy", "install"} {
+	for target, outcome := range map[string]string{"deploy": "The manifests were applied", "install": "Nothing was changed"} {
 		_, err := f.make(target, forAllNamespaces("home"), backups)
-		wantErrorWith(t, err, "backups.acme.io is still being deleted: run this again", "Nothing was changed")
+		wantErrorWith(t, err, "backups.acme.io is still being deleted: run this again", outcome)
 	}
-	f.wantBindings("after the refusals", "")
+	f.wantBindings("after the failures", "*")
 
 	f.kubectl(`patch backup held --type=merge --patch={"metadata":{"finalizers":null}}`)
 	f.kubectl("delete crd backups.acme.io --ignore-not-found --timeout=2m")
 	f.mustMake("deploy", forAllNamespaces("home"), backups)
 	f.kubectl("get crd backups.acme.io")
+}
+
+// A terminating namespace accepts changes to the objects that it still has, and then deletes them.
+func TestTerminatingNamespaceIsNoSuccess(t *testing.T) {
+	f := newFixture(t)
+	f.send("create", withMetadata("finalizers: [acme.io/test]", namespace("home")))
+	f.kubectl("delete namespace home --wait=false")
+
+	_, err := f.make("deploy", namespace("home"), role(""))
+
+	wantErrorWith(t, err, "namespace home", "still being deleted: run this again")
 }

@@ -81,17 +81,13 @@ func (in installation) howToRelease(c claim, all []claim) string {
 }
 
 // prepareApply reads the stored objects, and returns an error if applying the manifests would change
-// another tool's object, or one that is being deleted. It takes the CRDs of other tools out of the
-// manifests.
+// another tool's object. It takes the CRDs of other tools out of the manifests.
 func (in *installation) prepareApply(ctx context.Context) error {
 	if err := in.readStored(ctx); err != nil {
 		return err
 	}
 	claims, err := in.readClaims(ctx)
 	if err != nil {
-		return err
-	}
-	if err := in.checkNotTerminating(); err != nil {
 		return err
 	}
 
