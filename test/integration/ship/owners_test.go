@@ -154,6 +154,43 @@ func TestCRDOfAHelmReleaseOfFlux(t *testing.T) {
 	f.kubectl("get crd backups.acme.io")
 }
 
+// Argo CD and OLM do not put the name of an owner on a CRD, but it is theirs all the same, until the
+// user follows the advice in the error.
+func TestCRDThatNamesNoOwner(t *testing.T) {
+	f := newFixture(t)
+	f.setBases(definition("Backup", "Namespaced", "v1", "v2"))
+
+	for _, tc := range []struct{ manifest, manager, owner string }{
+		{backups, "argocd-controller", "Argo CD"},
+		{withMetadata(`labels: {olm.managed: "true"}`, backups), "catalog", "OLM"},
+	} {
+		f.send("create --field-manager="+tc.manager, tc.manifest)
+
+		out := f.mustMake("uninstall", backups)
+		expect.Contains(t, "output", out, "stay, because it belongs to "+tc.owner+".")
+		_, err := f.make("install", backups)
+		wantErrorWith(t, err, "belongs to "+tc.owner+", and differs", "Nothing was changed")
+
+		f.followAdvice(err)
+		f.mustMake("install uninstall", backups)
+		expect.Equal(t, "CRDs after the advice for "+tc.owner, f.kubectl("get crd --output=name"), "")
+	}
+}
+
+// Argo CD's objects are recognized even if the manifests set the label by which it tracks them. The
+// advice holds although each deploy sets that label again.
+func TestArgoCDWithItsLabelInTheManifests(t *testing.T) {
+	f := newFixture(t)
+	operator := withMetadata("labels: {app.kubernetes.io/instance: backup}", account("default"), role(""))
+	f.send("create --field-manager=argocd-controller", operator)
+
+	_, err := f.make("undeploy", operator)
+	wantErrorWith(t, err, "belongs to the Argo CD application backup", "Nothing was changed")
+
+	f.followAdvice(err)
+	f.mustMake("deploy undeploy", operator)
+}
+
 // make uninstall deletes nothing that another installation needs, even if CONFIG has no CRDs.
 func TestUninstallBesideAnotherInstallation(t *testing.T) {
 	f := newFixture(t)

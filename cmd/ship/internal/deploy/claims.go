@@ -15,11 +15,13 @@ import (
 
 // This file decides which tool manages an object. owners.go sends the requests.
 
-// A mark is a label or annotation that a tool puts on the objects that it manages.
+// A mark is what a tool leaves on the objects that it manages: a label, an annotation or a field manager.
 type mark struct {
-	tool    string // what the value is the name of
-	key     string
-	isLabel bool
+	tool       string // what the value is the name of, or just the tool if isNameless
+	key        string // empty if a field manager is the whole mark
+	isLabel    bool
+	isNameless bool   // the mark does not say which release or application has the object
+	onlyKind   string // if set, the mark counts only on this kind
 
 	// managerPrefix, if set, makes the mark count only beside a field manager with this prefix.
 	managerPrefix string
@@ -38,6 +40,9 @@ var marks = []mark{
 	{tool: "OLM operator", key: "olm.owner", isLabel: true},
 	// Argo CD used this label by default before version 3.0, but many others set it too.
 	{tool: "Argo CD application", key: "app.kubernetes.io/instance", isLabel: true, managerPrefix: "argocd-"},
+	// Argo CD and OLM put none of the marks above on a CRD.
+	{tool: "Argo CD", isNameless: true, onlyKind: crdKind, managerPrefix: "argocd-"},
+	{tool: "OLM", isNameless: true, onlyKind: crdKind, key: "olm.managed", isLabel: true},
 }
 
 func (m mark) valueIn(o *object) string {
@@ -45,6 +50,16 @@ func (m mark) valueIn(o *object) string {
 		return o.GetLabels()[m.key]
 	}
 	return o.GetAnnotations()[m.key]
+}
+
+// managersIn returns the indexes of the mark's field managers among the managed fields of o.
+func (m mark) managersIn(o *object) (indexes []int) {
+	for i, entry := range o.GetManagedFields() {
+		if strings.HasPrefix(entry.Manager, m.managerPrefix) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
 }
 
 // A claim is the sign that another tool manages a stored object.
@@ -56,10 +71,10 @@ type claim struct {
 // claimOn returns the claim on a stored object, if there is one.
 func claimOn(o *object) (claim, bool) {
 	for _, m := range marks {
-		hasManager := m.managerPrefix == "" || slices.ContainsFunc(o.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
-			return strings.HasPrefix(entry.Manager, m.managerPrefix)
-		})
-		if m.valueIn(o) != "" && hasManager {
+		hasKind := m.onlyKind == "" || m.onlyKind == kindOf(o)
+		hasKey := m.key == "" || m.valueIn(o) != ""
+		hasManager := m.managerPrefix == "" || len(m.managersIn(o)) > 0
+		if hasKind && hasKey && hasManager {
 			return claim{m, o}, true
 		}
 	}
@@ -68,6 +83,10 @@ func claimOn(o *object) (claim, bool) {
 
 // owner describes who manages the object, as in "the Helm release backup-system/backup".
 func (c claim) owner() string {
+	if c.isNameless {
+		return c.tool
+	}
+
 	name, _, _ := strings.Cut(c.valueIn(c.object), ":") // a tracking ID goes on to name the object
 	if c.mark == helmMark {
 		name = path.Join(c.releaseNamespace(), name)
@@ -85,8 +104,9 @@ func (c claim) outlivesRelease() bool {
 }
 
 // isIn reports whether the object's manifest has the same mark, so that a deploy may have set it.
+// No deploy sets another tool's field manager.
 func (c claim) isIn(shipped manifests) bool {
-	return slices.ContainsFunc(shipped, func(m manifest) bool {
+	return c.managerPrefix == "" && slices.ContainsFunc(shipped, func(m manifest) bool {
 		return m.describes(c.object) && c.valueIn(m.object) == c.valueIn(c.object)
 	})
 }

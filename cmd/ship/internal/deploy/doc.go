@@ -8,11 +8,12 @@
 // # Other tools
 //
 // An object belongs to Helm, Argo CD, Flux or OLM if it has that tool's label or annotation (see
-// claims.go), unless the manifests set the same one. A command that finds such an object among those
-// of the manifests changes nothing. There are two exceptions: Namespaces, which are described below,
-// and CRDs. Deploy and Install use another tool's CRD if applying their own would not change its spec,
-// and Undeploy and Uninstall skip it. What helm uninstall has kept belongs to nobody, which the
-// commands find out from Helm's Secrets or ConfigMaps.
+// claims.go), unless the manifests set the same one. Argo CD's CRDs have neither, and are recognized
+// by its field manager. A command that finds such an object among those of the manifests changes
+// nothing. There are two exceptions: Namespaces, which are described below, and CRDs. Deploy and
+// Install use another tool's CRD if applying their own would not change its spec, and Undeploy and
+// Uninstall skip it. What helm uninstall has kept belongs to nobody, which the commands find out from
+// Helm's Secrets or ConfigMaps.
 //
 // # Other operators
 //

@@ -58,26 +58,47 @@ func (in installation) releaseMayExist(ctx context.Context, c claim) (bool, erro
 
 // howToRelease returns the commands that remove the mark of c from all the objects of its owner.
 func (in installation) howToRelease(c claim, all []claim) string {
-	names := map[string][]string{} // by namespace
-	for _, other := range all {
-		if o := other.object; other.mark == c.mark && other.owner() == c.owner() {
-			names[o.GetNamespace()] = append(names[o.GetNamespace()], nameOf(o))
-		}
-	}
-	verb := "annotate"
-	if c.isLabel {
-		verb = "label"
-	}
-
 	lines := []string{"Only if that tool no longer manages these objects, first run:"}
-	for _, namespace := range slices.Sorted(maps.Keys(names)) {
-		args := slices.Concat([]string{verb}, names[namespace], []string{c.key + "-"})
+	addCommand := func(namespace string, args ...string) {
 		if namespace != "" {
 			args = append(args, "--namespace", namespace)
 		}
 		lines = append(lines, in.kubectl.line(args...))
 	}
+
+	names := map[string][]string{} // by namespace
+	for _, other := range all {
+		switch o := other.object; {
+		case other.mark != c.mark || other.owner() != c.owner():
+		case c.managerPrefix != "":
+			// Removing the label would not last if the manifests set it too.
+			addCommand(o.GetNamespace(), "patch", nameOf(o), "--type=json", "--patch", managerRemoval(other))
+		default:
+			names[o.GetNamespace()] = append(names[o.GetNamespace()], nameOf(o))
+		}
+	}
+
+	verb := "annotate"
+	if c.isLabel {
+		verb = "label"
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(names)) {
+		addCommand(namespace, slices.Concat([]string{verb}, names[namespace], []string{c.key + "-"})...)
+	}
 	return strings.Join(lines, "\n  ")
+}
+
+// managerRemoval returns a JSON patch that removes the field managers of a claim from its object. The
+// patch fails if they have moved.
+func managerRemoval(c claim) string {
+	var operations []string
+	for _, i := range slices.Backward(c.managersIn(c.object)) {
+		entry := fmt.Sprintf("/metadata/managedFields/%d", i)
+		operations = append(operations,
+			fmt.Sprintf(`{"op":"test","path":"%s/manager","value":%q}`, entry, c.object.GetManagedFields()[i].Manager),
+			fmt.Sprintf(`{"op":"remove","path":"%s"}`, entry))
+	}
+	return "[" + strings.Join(operations, ",") + "]"
 }
 
 // prepareApply reads the stored objects, and returns an error if applying the manifests would change
