@@ -4,12 +4,9 @@
 package keep
 
 import (
-	"context"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/keep/internal/children"
 )
 
 // A Change describes what a [Children] method did to one child. See Children.OnChange.
@@ -34,11 +31,3 @@ const (
 	Updated Action = "updated"
 	Deleted Action = "deleted"
 )
-
-// reportChanges passes a call's changes to OnChange. It runs only after the call has finished, so
-// that a slow or panicking callback cannot come between deleting a child and recreating it.
-func (ch Children) reportChanges(ctx context.Context, owner client.Object, set *children.Set) {
-	for _, change := range set.Changes() {
-		ch.OnChange(ctx, Change{Owner: owner, Child: change.Child, Action: Action(change.Action)})
-	}
-}

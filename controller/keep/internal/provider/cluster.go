@@ -1,0 +1,112 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package provider
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/live"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
+	"github.com/wherry-dev/wherry/controller/keep/internal/objectmeta"
+	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
+	"github.com/wherry-dev/wherry/internal/reads"
+)
+
+// ClusterID is implemented by keep.ClusterID.
+type ClusterID interface {
+	Get(context.Context, client.Client) (string, error)
+}
+
+// ReadClusterUID returns the UID of the Namespace kube-system.
+func ReadClusterUID(ctx context.Context, c client.Client) (string, error) {
+	// Bypass the cache, which would need permission to watch all Namespaces.
+	var request reads.Live
+	namespace := live.Metadata(corev1.SchemeGroupVersion.WithKind("Namespace"))
+	namespace.Name = metav1.NamespaceSystem
+	err := c.Get(request.Into(ctx), client.ObjectKeyFromObject(namespace), namespace)
+	hasNoUID := err == nil && namespace.UID == ""
+	switch {
+	case apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || hasNoUID:
+		return "", outcome.Stalled(names.ReasonClusterUnknown, "the operator cannot read the UID of the Namespace kube-system, which marks "+
+			"this cluster's resources at the provider; allow it to get that Namespace, or start it with --cluster-id=UID")
+	case err != nil:
+		return "", fmt.Errorf("read the UID of the Namespace kube-system: %w", err)
+	}
+	return string(namespace.UID), nil
+}
+
+var errClaiming = outcome.Polling(providerPoll, names.ReasonClaiming, "the provider does not show this cluster's tag on the resource yet; "+
+	"if it cannot store one, start the operator with --cluster-id=none")
+
+// own makes sure that the tag of found names this cluster, and returns the resource as it is then.
+func (e External[T]) own(ctx context.Context, record resourceRecord, found *T) (*T, error) {
+	if e.Cluster == nil {
+		return found, nil
+	}
+	here, err := e.Cluster.Get(ctx, record.client)
+	if err != nil || here == "" {
+		return found, err
+	}
+
+	if tag := e.ClusterOf(found); tag != here && record.mayTake(tag, here) {
+		if err := e.Claim(ctx, found, here); err != nil {
+			return nil, err
+		}
+
+		// Read the tag back, because another cluster may have claimed the resource at the same time.
+		matches, err := e.findMatches(ctx)
+		if err == nil {
+			found, err = e.onlyOf(matches)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if found == nil || e.ClusterOf(found) == tag {
+			return nil, errClaiming
+		}
+	}
+
+	if tag := e.ClusterOf(found); tag != here {
+		return nil, outcome.Stalled(names.ReasonOtherCluster, "the resource belongs to the cluster %s, and this is %s; "+
+			"to take it from that cluster, run: %s", tag, here, record.command(record.adoptKey(), tag+"/"+here))
+	}
+
+	// Remove a request that has been carried out, or it would undo a later move back.
+	if strings.HasSuffix(record.obj.GetAnnotations()[record.adoptKey()], "/"+here) {
+		return found, objectmeta.Annotate(ctx, record.client, record.obj, record.adoptKey(), "")
+	}
+	return found, nil
+}
+
+// firstDeletable returns the first of matches that this cluster may delete, or nil.
+func (e External[T]) firstDeletable(ctx context.Context, record resourceRecord, matches []*T) (*T, error) {
+	for _, match := range matches {
+		if e.Cluster == nil || e.ClusterOf(match) == "" {
+			return match, nil
+		}
+
+		here, err := e.Cluster.Get(ctx, record.client)
+		if err != nil {
+			return nil, err
+		}
+		if tag := e.ClusterOf(match); here == "" || tag == here || record.mayTake(tag, here) {
+			return match, nil
+		}
+	}
+	return nil, nil
+}
+
+func (r resourceRecord) adoptKey() string { return names.AdoptAnnotation(r.name) }
+
+// mayTake reports whether the cluster here may take a resource that has the given tag.
+func (r resourceRecord) mayTake(tag, here string) bool {
+	return tag == "" || r.obj.GetAnnotations()[r.adoptKey()] == tag+"/"+here
+}

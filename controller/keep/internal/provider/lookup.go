@@ -1,0 +1,112 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package provider
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wherry-dev/wherry/controller/keep/internal/external"
+	"github.com/wherry-dev/wherry/controller/keep/internal/names"
+	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
+)
+
+// A lookup is the result of asking the provider for the resource.
+type lookup[T any] struct {
+	matches []*T
+	place   string // a hash of where it has searched, or "" if the program does not say
+	err     error
+}
+
+func (e External[T]) lookUp(ctx context.Context) lookup[T] {
+	matches, err := e.findMatches(ctx)
+	if err != nil {
+		return lookup[T]{err: err}
+	}
+	if e.Place == nil {
+		return lookup[T]{matches: matches}
+	}
+
+	place, err := e.Place(ctx)
+	if err != nil {
+		return lookup[T]{err: err}
+	}
+	return lookup[T]{matches: matches, place: names.ShortHash(place)}
+}
+
+// findMatches calls Find or FindAll.
+func (e External[T]) findMatches(ctx context.Context) ([]*T, error) {
+	if e.FindAll != nil {
+		matches, err := e.FindAll(ctx)
+		return slices.DeleteFunc(slices.Clone(matches), func(match *T) bool { return match == nil }), err
+	}
+
+	found, err := e.Find()
+	if found == nil {
+		return nil, err
+	}
+	return []*T{found}, err
+}
+
+// onlyOf returns the only match, or nil if there is none. It does not choose among several by their
+// tags, because two clusters would then both be Ready, each with a different resource.
+func (e External[T]) onlyOf(matches []*T) (*T, error) {
+	switch len(matches) {
+	case 0:
+		return nil, nil
+	case 1:
+		return matches[0], nil
+	}
+
+	var ids []string
+	for _, match := range matches {
+		id := e.IDOf(match)
+		if e.ClusterOf != nil && e.ClusterOf(match) != "" {
+			id += " (cluster " + e.ClusterOf(match) + ")"
+		}
+		ids = append(ids, id)
+	}
+	slices.Sort(ids) // the provider's order may vary, and each new message is a write
+	return nil, outcome.Stalled(names.ReasonDuplicate, "the provider has several resources for this object: %s; "+
+		"delete all but one of them there", strings.Join(ids, ", "))
+}
+
+// caseOf gathers what package external needs to choose the next action: the recorded state, the
+// result of a lookup, and the options.
+func (e External[T]) caseOf(record resourceRecord, result lookup[T]) external.Case {
+	deleted := record.obj.GetDeletionTimestamp()
+	_, isRecorded := record.lastFound()
+	declaresPlace := e.Place != nil || e.NoPlace
+	declaresCluster := e.Cluster != nil || e.NoCluster
+
+	c := external.Case{
+		State:        external.StateOf(record.get(), e.CreateWait, time.Now()),
+		Lookup:       external.Missing,
+		Place:        record.compare(result.place),
+		Recorded:     isRecorded,
+		Copied:       record.isCopied(),
+		Forget:       record.isForgotten(),
+		Disowned:     record.isDisowned(),
+		Undeclared:   !declaresPlace || !declaresCluster,
+		Recreate:     e.Recreate,
+		Retain:       e.Retain,
+		Deleting:     deleted != nil,
+		LongDeleting: deleted != nil && time.Since(deleted.Time) > e.CreateWait,
+	}
+	if c.State == external.None && (c.Recorded || c.Disowned) {
+		c.State = external.Restored
+	}
+
+	switch {
+	case result.err != nil && e.needsPerson(result.err):
+		c.Lookup = external.Refused
+	case result.err != nil:
+		c.Lookup = external.Failed
+	case len(result.matches) > 0:
+		c.Lookup = external.Found
+	}
+	return c
+}
