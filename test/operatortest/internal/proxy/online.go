@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/net/http/httpproxy"
 )
 
 // OnlineVariable names the hosts that make run and a test's own process may reach, separated by
@@ -18,15 +20,22 @@ const OnlineVariable = "WHERRY_ONLINE"
 type Online struct {
 	All   bool
 	Hosts []string // each also stands for its subdomains
+
+	shellHasProxy bool
 }
 
 // ReadOnline parses OnlineVariable.
 func ReadOnline() Online {
 	value := strings.ToLower(strings.TrimSpace(os.Getenv(OnlineVariable)))
+	shell := httpproxy.FromEnvironment()
+	online := Online{shellHasProxy: shell.HTTPProxy != "" || shell.HTTPSProxy != ""}
+
 	if all, err := strconv.ParseBool(value); err == nil {
-		return Online{All: all}
+		online.All = all
+	} else {
+		online.Hosts = strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
 	}
-	return Online{Hosts: strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })}
+	return online
 }
 
 // Settings returns the settings for Start that exempt the hosts.
@@ -40,4 +49,13 @@ func (o Online) Settings() (settings []string) {
 // Assignment returns the words that a user can put before a command to allow host too.
 func (o Online) Assignment(host string) string {
 	return OnlineVariable + "=" + strings.Join(slices.Concat(o.Hosts, []string{host}), ",")
+}
+
+// ProxyHint returns words to follow an Assignment if the shell has a proxy. Named hosts are reached
+// directly, which a company's network may not allow.
+func (o Online) ProxyHint() string {
+	if !o.shellHasProxy {
+		return ""
+	}
+	return " (or with " + OnlineVariable + "=1, if it needs your shell's proxy)"
 }

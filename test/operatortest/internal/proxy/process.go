@@ -41,7 +41,7 @@ func GuardProcess(online Online, log io.Writer) (*Proxy, error) {
 }
 
 func (o Online) refusal(host string) error {
-	return fmt.Errorf("the tests may not reach %s: use a fake, or allow it with %s", host, o.Assignment(host))
+	return fmt.Errorf("the tests may not reach %s: use a fake, or allow it with %s%s", host, o.Assignment(host), o.ProxyHint())
 }
 
 // useInProcess makes http.ProxyFromEnvironment use variables. That function reads the environment

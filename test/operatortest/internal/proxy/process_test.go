@@ -48,16 +48,18 @@ func playGuardedProcess() {
 	}
 }
 
-// A guarded process reaches this machine and the named hosts, even if the shell has a proxy.
+// A guarded process reaches this machine and the named hosts, even if the shell has a proxy. It
+// reaches those hosts directly, so the refusal must also say how to get the shell's proxy back.
 func TestGuardProcess(t *testing.T) {
 	fake := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer fake.Close()
-	const refusesA = "may not reach a.invalid: use a fake, or allow it with WHERRY_ONLINE=a.invalid\n"
+	const needsProxy = " (or with WHERRY_ONLINE=1, if it needs your shell's proxy)\n"
+	const refusesA = "may not reach a.invalid: use a fake, or allow it with WHERRY_ONLINE=a.invalid" + needsProxy
 
 	for value, want := range map[string][]string{
 		"":          {"has a resolver: true", refusesA, "may not reach b.invalid"},
 		"0":         {"has a resolver: true", refusesA, "may not reach b.invalid"},
-		"a.invalid": {"has a resolver: true", "would connect to a.invalid:80", "WHERRY_ONLINE=a.invalid,b.invalid\n"},
+		"a.invalid": {"has a resolver: true", "would connect to a.invalid:80", "WHERRY_ONLINE=a.invalid,b.invalid" + needsProxy},
 		"1":         {"has a resolver: false", "would connect to shell.invalid:1"},
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0])
