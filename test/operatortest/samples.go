@@ -56,7 +56,7 @@ func skipAloud(t testing.TB, reason string) {
 //
 // The files are read without their kustomization, and the namespace defaults to "default". An object
 // that exists already is left as it is. Because nobody can repair a release, a rejected sample causes
-// only a warning, and the test is skipped if no sample is left.
+// only a warning, and the test is skipped if the release reconciles no sample.
 func (o *Operator) CreateSamples(t testing.TB) client.Object {
 	t.Helper()
 	o.requireEarlierRelease(t)
@@ -65,7 +65,7 @@ func (o *Operator) CreateSamples(t testing.TB) client.Object {
 
 	// Prefer an object that shows a reconcile, because some kinds only hold data for others.
 	var chosen client.Object
-	isChosenReconciled := false
+	showsReconcile := false
 	for _, sample := range o.createSamples(t) {
 		target := *o.target
 		target.Object = written.Key{GroupVersionKind: sample.GroupVersionKind(), NamespacedName: client.ObjectKeyFromObject(sample)}
@@ -73,13 +73,17 @@ func (o *Operator) CreateSamples(t testing.TB) client.Object {
 		if err != nil {
 			o.report.fatal(t, fmt.Errorf("wait for the sample %s: %w", target.Object, err))
 		}
-		if !now.IsGone() && !isChosenReconciled {
-			chosen, isChosenReconciled = now.Obj, now.ShowsEarlierReconcile()
+		if now.IsGone() || showsReconcile {
+			continue
+		}
+		if showsReconcile = now.ShowsEarlierReconcile(); showsReconcile || now.Reconciled {
+			chosen = now.Obj
 		}
 	}
 
 	if chosen == nil {
-		skipAloud(t, fmt.Sprintf("%s is waiting for a release with an object in config/samples: %s has none.", t.Name(), o.release.Revision))
+		skipAloud(t, fmt.Sprintf("%s is waiting for a release that reconciles an object in config/samples, which %s does not.",
+			t.Name(), o.release.Revision))
 	}
 	return chosen
 }

@@ -69,10 +69,9 @@ func (o Observer) awaitSample(ctx context.Context, report *Report) (Baseline, er
 
 // AwaitNew waits until the operator has finished with an object that the test has not waited for.
 // Unlike Await, it accepts an object that the operator ignores.
-func AwaitNew(ctx context.Context, target Target) (Snapshot, error) {
+func AwaitNew(ctx context.Context, target Target) (Reaction, error) {
 	ready := Status{Conditions: []metav1.Condition{{Type: "Ready", Status: metav1.ConditionTrue}}}
-	now, err := newObserver(ctx, target).SettleOnSample(ctx, Snapshot{}, beforeCheck, ready)
-	return now.Snapshot, err
+	return newObserver(ctx, target).SettleOnSample(ctx, Snapshot{}, beforeCheck, ready)
 }
 
 // ShowsEarlierReconcile reports whether the object's managedFields suggest that it was reconciled
