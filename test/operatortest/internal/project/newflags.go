@@ -5,6 +5,7 @@ package project
 
 import (
 	"context"
+	"slices"
 	"strings"
 )
 
@@ -15,17 +16,33 @@ func (p *Project) SplitNewFlags(ctx context.Context, earlier *Project, args []st
 	if len(args) == 0 {
 		return nil, nil, nil
 	}
-	packages, err := ownPackages(ctx, p.Dir)
+	source, err := p.flagSource(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	oldPackages, err := ownPackages(ctx, earlier.Dir)
+	oldSource, err := earlier.flagSource(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	old, added = splitNewFlags(args, sourceOf(oldPackages), sourceOf(packages))
+	old, added = splitNewFlags(args, oldSource, source)
 	return old, added, nil
+}
+
+// flagSource returns the source of the project's packages. If they use package external, it adds
+// that package's source, which defines the flags of an external kind.
+func (p *Project) flagSource(ctx context.Context) (string, error) {
+	const external = wherry + "/controller/external"
+	packages, err := ownPackages(ctx, p.Dir)
+	if err != nil {
+		return "", err
+	}
+	if !slices.ContainsFunc(packages, func(own *goPackage) bool { return own.dependsOn(external) }) {
+		return sourceOf(packages), nil
+	}
+
+	library, err := listPackages(ctx, p.Dir, external)
+	return sourceOf(packages) + sourceOf(library), err
 }
 
 // splitNewFlags returns only the names of the added flags, because a value may be a credential.
