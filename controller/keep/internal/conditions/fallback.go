@@ -22,6 +22,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 )
 
+// If the server rejects the status of an object that is no longer ready, Status writes a fallback: the
+// stored status with Ready changed to False. This file decides when that can help, and what it says.
+
 // fallbackState defines the fallback's conditions. Its message omits the reconciler's error, which
 // could go stale since the fallback is written only once, and which may be what was rejected.
 var fallbackState = outcome.State{

@@ -101,7 +101,8 @@ func CleanedUpAnnotation(finalizer string) string {
 	return "cleaned-up." + externalPrefix + ShortHash(finalizer)
 }
 
-// CleanedUpValue returns the value of a CleanedUpAnnotation, which does not apply to a copy of the object.
+// CleanedUpValue returns the value of a CleanedUpAnnotation, which does not apply to a copy of the
+// object.
 func CleanedUpValue(object types.UID) string { return "uid=" + string(object) }
 
 // IsBookkeeping reports whether an annotation of an owner concerns only package keep.
