@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -48,6 +49,24 @@ func TestStoredNames(t *testing.T) {
 	}
 	for _, tc := range tests {
 		expect.Equal(t, "the name "+tc.want, tc.got, tc.want)
+	}
+}
+
+// People paste these commands, also for a cluster-scoped object.
+func TestCommands(t *testing.T) {
+	kind := schema.GroupKind{Group: "example.com", Kind: "Site"}
+	namespaced := Target{kind, types.NamespacedName{Namespace: "default", Name: "blog"}}
+	clusterScoped := Target{kind, types.NamespacedName{Name: "blog"}}
+	tests := []struct{ got, want string }{
+		{namespaced.Annotate("a", "b"), "kubectl annotate site.example.com blog -n default --overwrite a=b"},
+		{clusterScoped.Annotate("a", "b"), "kubectl annotate site.example.com blog --overwrite a=b"},
+		{namespaced.GiveUp("b"), "kubectl annotate --overwrite -n default site.example.com blog wherry.dev/give-up=b"},
+		{clusterScoped.GiveUp("b"), "kubectl annotate --overwrite site.example.com blog wherry.dev/give-up=b"},
+		{namespaced.RemoveFinalizer(1, "a/b"), "kubectl patch site.example.com blog -n default --type=json " +
+			`-p '[{"op":"test","path":"/metadata/finalizers/1","value":"a/b"},{"op":"remove","path":"/metadata/finalizers/1"}]'`},
+	}
+	for _, tc := range tests {
+		expect.Equal(t, "the command "+tc.want, tc.got, tc.want)
 	}
 }
 
