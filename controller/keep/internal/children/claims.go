@@ -24,24 +24,24 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// This file keeps a StatefulSet from restarting a pod whose claim is being deleted. That pod is all
-// that keeps the volume, and its successor would start on an empty one.
+// A claimGuard keeps a StatefulSet from restarting a pod whose claim is being deleted. That pod is
+// all that keeps the volume, and its successor would start on an empty one.
 //
 // Nothing is stored for this. The claims are listed from the server, but only before a creation or
 // before an update that can restart pods.
+type claimGuard struct {
+	*child // the StatefulSet
 
-// claimState is used only for a StatefulSet whose claims are guarded.
-type claimState struct {
 	pvcs       []kinds.PVCFields // all those in its namespace
 	listedPVCs bool              // pvcs is set
 
 	inheritsClaims bool // its members would use the claims of an earlier owner
 }
 
-// guardsClaims reports whether the child is a StatefulSet whose claims must not be lost. While the
-// owner is being deleted, the guard would only hold up its cleanup.
-func (c *child) guardsClaims() bool {
-	return c.Kind == kinds.StatefulSet && c.invalidErr == nil && !c.rules.Disposable &&
+// needsClaimGuard reports whether the valid child c is a StatefulSet whose claims must not be lost.
+// While the owner is being deleted, the guard would only hold up its cleanup.
+func needsClaimGuard(c *child) bool {
+	return c.Kind == kinds.StatefulSet && !c.rules.Disposable &&
 		c.Owner.Phase == ownership.Active && kinds.HasClaimTemplates(c.manifest.Object)
 }
 
@@ -53,9 +53,9 @@ func statefulSetFields(obj any) (fields kinds.StatefulSetFields) {
 	return fields
 }
 
-// listClaims returns the PVCs in the namespace of the StatefulSet c, which it lists at most once in a
-// call. It returns none if the client or its role does not allow that, so that no owner stalls.
-func (c *child) listClaims(ctx context.Context) ([]kinds.PVCFields, error) {
+// list returns the PVCs in the StatefulSet's namespace, which it lists at most once in a call. It
+// returns none if the client or its role does not allow that, so that no owner stalls.
+func (c *claimGuard) list(ctx context.Context) ([]kinds.PVCFields, error) {
 	if c.listedPVCs {
 		return c.pvcs, nil
 	}
@@ -82,10 +82,10 @@ func (c *child) listClaims(ctx context.Context) ([]kinds.PVCFields, error) {
 	return nil, nil
 }
 
-// checkClaims returns a Waiting error if a member that remains when the StatefulSet changes from
+// check returns a Waiting error if a member that remains when the StatefulSet changes from
 // before to after has a claim that is being deleted.
-func (c *child) checkClaims(ctx context.Context, before, after any) error {
-	pvcs, err := c.listClaims(ctx)
+func (c *claimGuard) check(ctx context.Context, before, after any) error {
+	pvcs, err := c.list(ctx)
 	if err != nil {
 		return err
 	}
@@ -97,36 +97,15 @@ func (c *child) checkClaims(ctx context.Context, before, after any) error {
 	return nil
 }
 
-// applyGuardingClaims is like [writer.apply] for an update of the StatefulSet current, but holds it
-// back if it could restart a pod whose claim is being deleted.
-func (a *attempt) applyGuardingClaims(
-	ctx context.Context, current client.Object, body *unstructured.Unstructured, mode sendMode,
-) (sent bool, err error) {
-	if mode == skipUnchanged {
-		if needsRequest, err := a.writer.applyIfSkipped(ctx, a.object, body); !needsRequest {
-			return false, err
-		}
-	}
-
-	if err := a.checkRestart(ctx, current, body); err != nil {
-		return false, err
-	}
-	return a.writer.apply(ctx, a.object, body, a.lockFor(current), mode)
-}
-
-// checkRestart sends a dry run before it lists the claims. Many applies change nothing, such as the
-// first after a restart of the operator, and the namespace may have thousands of PVCs.
-func (a *attempt) checkRestart(ctx context.Context, current client.Object, body *unstructured.Unstructured) error {
-	// The result must be compared with the very version that it is based on.
-	lock := current.GetResourceVersion()
-	if a.isLast {
-		lock = a.lockFor(current)
-	}
-
-	result := live.Blank(a.object, a.gvk, a.Key)
-	err := a.writer.dryRunApply(ctx, result, body, lock)
+// checkRestart returns an error if applying body could restart a pod whose claim is being deleted.
+//
+// It sends a dry run before it lists the claims. Many applies change nothing, such as the first after
+// a restart of the operator, and the namespace may have thousands of PVCs.
+func (c *claimGuard) checkRestart(ctx context.Context, current client.Object, body *unstructured.Unstructured, lock string) error {
+	result := live.Blank(c.object, c.gvk, c.Key)
+	err := c.writer.dryRunApply(ctx, result, body, lock)
 	if apierrors.IsInvalid(err) {
-		return cmp.Or(a.checkClaims(ctx, current, current), err) // a repair or a replacement would follow
+		return cmp.Or(c.check(ctx, current, current), err) // a repair or a replacement would follow
 	}
 	if err != nil {
 		return err
@@ -137,5 +116,5 @@ func (a *attempt) checkRestart(ctx context.Context, current client.Object, body 
 	if err := errors.Join(beforeErr, afterErr); err != nil || !kinds.MayRestartPods(before, after) {
 		return err
 	}
-	return a.checkClaims(ctx, before, after)
+	return c.check(ctx, before, after)
 }

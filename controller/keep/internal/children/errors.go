@@ -5,13 +5,10 @@ package children
 
 import (
 	"errors"
-	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
-	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
@@ -23,19 +20,6 @@ import (
 
 // errSkipped ends the apply of a child that the guard holds back. The guard reports the cause.
 var errSkipped = errors.New("the child is held back")
-
-// failure prefixes err with the child's kind and name. It also redacts the values of a Secret,
-// because the error ends up in the owner's status, in events and in the log, whose readers may have
-// no access to Secrets.
-func (c *child) failure(err error) error {
-	if c.Kind == kinds.Secret && c.manifest != nil {
-		// Redact the stored values too. They can differ from the desired ones, and an admission error may
-		// quote either.
-		stored, _ := jsontree.Of(c.lastRead) // what the server has sent can be encoded
-		err = rejection.WithoutValues(err, c.manifest.Object, stored)
-	}
-	return fmt.Errorf("%s: %w", c.ID, rejection.WithVersionAdvice(err))
-}
 
 // conflict returns the error for a child that someone changed between two requests.
 func conflict(id ownership.ID) error {

@@ -37,8 +37,8 @@ func readOwner(ctx context.Context, c client.Client, owner *ownership.Owner) (cl
 // confirmOwnerOfData returns an error if the child would leave data behind, and the owner has been
 // deleted since the caller read it. Without its siblings, that data would stall the next owner of the
 // same name.
-func (c *child) confirmOwnerOfData(ctx context.Context) error {
-	leavesData := c.guard != nil || c.guardsClaims()
+func (c creation) confirmOwnerOfData(ctx context.Context) error {
+	leavesData := c.guard != nil || c.claims != nil
 	wasStored := c.Owner.WasRead && c.Owner.Object.GetUID() != "" // not so in many unit tests
 	if !leavesData || !wasStored || c.Owner.Phase != ownership.Active {
 		return nil
@@ -66,7 +66,7 @@ func (c *child) confirmOwnerOfData(ctx context.Context) error {
 // created. If the owner was deleted after the caller read it, the garbage collector will delete the
 // new StatefulSet. With "whenDeleted: Delete", the PVCs that it adopts from its predecessor would
 // go with it, so in that case the function returns an error.
-func (c *child) confirmOwnerOfStatefulSet(ctx context.Context) error {
+func (c creation) confirmOwnerOfStatefulSet(ctx context.Context) error {
 	if !kinds.DeletesPVCs(c.manifest.Object) || !c.Owner.WasRead || c.Elsewhere || c.Owner.Phase != ownership.Active {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (c *child) confirmOwnerOfStatefulSet(ctx context.Context) error {
 // checkOwnersCluster returns an error if the child would refer to an owner in another cluster, in
 // which case the garbage collector would delete it. It sends a request only if the client seems to
 // lead to another cluster than that of keep.Status.
-func (c *child) checkOwnersCluster(ctx context.Context) error {
+func (c creation) checkOwnersCluster(ctx context.Context) error {
 	refersToOwner := !c.rules.Retain && !c.Elsewhere && c.Owner.Object.GetUID() != ""
 	if !refersToOwner || !applied.LikelyApart(c.writer.home, c.writer.client) {
 		return nil

@@ -24,7 +24,8 @@ import (
 
 // lookForSurvivors finds the StatefulSets of the call that would inherit claims.
 func (g *guard) lookForSurvivors(ctx context.Context) error {
-	for _, c := range g.statefulSets {
+	for i := range g.statefulSets {
+		c := &g.statefulSets[i]
 		inherits, err := g.wouldInherit(ctx, c)
 		if err != nil {
 			return c.failure(err)
@@ -39,7 +40,7 @@ func (g *guard) lookForSurvivors(ctx context.Context) error {
 
 // wouldInherit reports whether the StatefulSet c is new to the owner, and would use an earlier
 // owner's claims.
-func (g *guard) wouldInherit(ctx context.Context, c *child) (bool, error) {
+func (g *guard) wouldInherit(ctx context.Context, c *claimGuard) (bool, error) {
 	// The read can fail until the call has applied a RoleBinding, so report that only if it matters.
 	current, getErr := c.get(ctx)
 	state := c.caseOf(current)
@@ -50,7 +51,7 @@ func (g *guard) wouldInherit(ctx context.Context, c *child) (bool, error) {
 		return false, nil
 	}
 
-	pvcs, err := c.listClaims(ctx)
+	pvcs, err := c.list(ctx)
 	fields, created := statefulSetFields(c.manifest.Object), c.Owner.Object.GetCreationTimestamp()
 	isInherited := func(pvc kinds.PVCFields) bool {
 		id := ownership.ID{Kind: kinds.PVC, Key: client.ObjectKey{Namespace: c.Key.Namespace, Name: pvc.Metadata.Name}}
@@ -64,7 +65,7 @@ func (g *guard) wouldInherit(ctx context.Context, c *child) (bool, error) {
 
 // admitStatefulSet is like [guard.admit]. A StatefulSet that inherits claims waits until the
 // passwords can be read, because no later call looks for survivors once it is the owner's child.
-func (g *guard) admitStatefulSet(ctx context.Context, c *child) error {
+func (g *guard) admitStatefulSet(ctx context.Context, c *claimGuard) error {
 	g.readAgain(ctx)
 	if g.stopsCall() {
 		return errSkipped

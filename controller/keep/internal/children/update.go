@@ -43,7 +43,7 @@ func (a *attempt) updateOrRepair(ctx context.Context, current client.Object, sta
 	// another field manager wrote, so use mark, whose merge patch can.
 	isStillUnprotected := a.rules.Retain && a.caseOf(a.object).OnRetain() == ownership.Mark
 	if isStillUnprotected {
-		return refusedIfRejected(a.mark(ctx, a.object))
+		return refusedIfRejected(marker{a.child}.mark(ctx, a.object))
 	}
 	return nil
 }
@@ -60,12 +60,7 @@ func (a *attempt) update(ctx context.Context, current client.Object, state owner
 		return rejection.Headless(a.Key.Name)
 	}
 
-	var sent bool
-	if a.guardsClaims() {
-		sent, err = a.applyGuardingClaims(ctx, current, body, mode)
-	} else {
-		sent, err = a.writer.apply(ctx, a.object, body, a.lockFor(current), mode)
-	}
+	sent, err := a.send(ctx, current, body, mode)
 	a.lastUpdateConflicted = apierrors.IsConflict(err)
 	if err != nil {
 		return err
@@ -82,9 +77,29 @@ func (a *attempt) update(ctx context.Context, current client.Object, state owner
 	return nil
 }
 
-// bodyFor returns the body of the server-side apply that brings current to the desired state.
-func (c *child) bodyFor(current client.Object, state ownership.Case) (*unstructured.Unstructured, error) {
-	return c.manifest.UpdateBody(current, c.writer.fieldOwner, state.NeedsLock())
+// send is like [writer.apply] for an update of current, but first asks the claimGuard if the child
+// has one.
+func (a *attempt) send(ctx context.Context, current client.Object, body *unstructured.Unstructured, mode sendMode) (sent bool, err error) {
+	lock := a.lockFor(current)
+	if a.claims == nil {
+		return a.writer.apply(ctx, a.object, body, lock, mode)
+	}
+
+	if mode == skipUnchanged {
+		if needsRequest, err := a.writer.applyIfSkipped(ctx, a.object, body); !needsRequest {
+			return false, err
+		}
+	}
+
+	// The result of the dry run must be compared with the very version that it is based on.
+	dryRunLock := current.GetResourceVersion()
+	if a.isLast {
+		dryRunLock = lock
+	}
+	if err := a.claims.checkRestart(ctx, current, body, dryRunLock); err != nil {
+		return false, err
+	}
+	return a.writer.apply(ctx, a.object, body, lock, mode)
 }
 
 // lockFor returns the precautionary lock for an apply over current: either its resourceVersion or
@@ -139,22 +154,4 @@ func (a *attempt) applyInPlace(ctx context.Context, current client.Object, body 
 		a.writer.recordUpdate(old, current)
 	}
 	return err
-}
-
-// markWithoutApply makes an existing object a child with the Once rule. Once forbids updating its
-// content, so only the labels and owner reference are written, except that a Job's TTL is removed.
-func (c *child) markWithoutApply(ctx context.Context, current client.Object) error {
-	if c.Kind == kinds.Job {
-		// An earlier release of the operator may have set a TTL. Remove it, or the finished Job
-		// would be deleted, and the next apply would run it again.
-		if err := c.merge(ctx, current, jsontree.Object{"spec": jsontree.Object{kinds.JobTTL: nil}}); err != nil {
-			return err
-		}
-	}
-
-	if err := c.mark(ctx, current); err != nil {
-		return err
-	}
-	c.fill(current)
-	return nil
 }
