@@ -4,6 +4,7 @@
 package yamlstream
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
@@ -11,23 +12,37 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// Decode returns the non-empty documents in text. If one is malformed, Decode returns the documents
-// before it along with an error.
-func Decode[T any](text []byte) ([]*T, error) {
-	var documents []*T
-	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text))
+// Split returns the text of each document, including those that have only comments. If a separator
+// is malformed, Split returns the documents before it along with an error.
+func Split(text []byte) ([][]byte, error) {
+	var documents [][]byte
+	reader := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text)))
 	for {
-		var document *T
-		err := decoder.Decode(&document)
+		document, err := reader.Read()
 		if errors.Is(err, io.EOF) {
 			return documents, nil
 		}
 		if err != nil {
 			return documents, err
 		}
+		documents = append(documents, document)
+	}
+}
 
+// Decode returns the non-empty documents in text. If one is malformed, Decode returns the documents
+// before it along with an error.
+func Decode[T any](text []byte) ([]*T, error) {
+	texts, splitErr := Split(text)
+
+	var documents []*T
+	for _, text := range texts {
+		var document *T
+		if err := yaml.Unmarshal(text, &document); err != nil {
+			return documents, err
+		}
 		if document != nil {
 			documents = append(documents, document)
 		}
 	}
+	return documents, splitErr
 }

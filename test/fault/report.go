@@ -12,8 +12,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/wherry-dev/wherry/internal/shellword"
 	"github.com/wherry-dev/wherry/test/internal/failure"
-	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 // report is the result of an exploration.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wherry-dev/wherry/internal/shellword"
 	"github.com/wherry-dev/wherry/test/internal/compiler"
 	"github.com/wherry-dev/wherry/test/internal/failure"
-	"github.com/wherry-dev/wherry/test/internal/shellword"
 )
 
 const (

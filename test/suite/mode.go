@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wherry-dev/wherry/test/internal/shellword"
+	"github.com/wherry-dev/wherry/internal/shellword"
 )
 
 // A mode defines which groups of packages a make target tests, and with which flags. The comments

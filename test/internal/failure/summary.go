@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wherry-dev/wherry/test/internal/shellword"
+	"github.com/wherry-dev/wherry/internal/shellword"
 )
 
 // Failure describes a failed test, or a package that failed outside its tests.

@@ -9,7 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/wherry-dev/wherry/test/internal/shellword"
+	"github.com/wherry-dev/wherry/internal/shellword"
 )
 
 // A readyMessage holds the lines that end a successful start.

@@ -8,6 +8,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/wherry-dev/wherry/internal/shellword"
 )
 
 // This file builds the hints that are appended to a message when an object's status does not
@@ -64,5 +66,5 @@ func shellWord(text string) string {
 	if strings.Trim(text, safeChars) == "" {
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return shellword.Quote(text)
 }

@@ -4,8 +4,6 @@
 package project
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"regexp"
 	"slices"
@@ -13,7 +11,8 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/wherry-dev/wherry/internal/yamlstream"
 )
 
 // NamespaceOf returns the namespace in which object is installed, if its kind is namespaced.
@@ -81,18 +80,12 @@ func isOutsideChart(text []byte, container string) bool {
 		return false
 	}
 
-	documents := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text)))
-	for {
-		document, err := documents.Read()
-		if err != nil {
-			return false
-		}
-
-		objects, _ := decode(document) // migratedObjects reports invalid manifests
-		if _, found := findOperatorPod(objects, container); found && !helmOutput.Match(document) {
-			return true
-		}
-	}
+	documents, _ := yamlstream.Split(text) // migratedObjects reports invalid manifests
+	return slices.ContainsFunc(documents, func(document []byte) bool {
+		objects, _ := decode(document)
+		_, found := findOperatorPod(objects, container)
+		return found && !helmOutput.Match(document)
+	})
 }
 
 // boundNamespaces returns the namespaces in which the role bindings expect the named ServiceAccount.

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wherry-dev/wherry/test/internal/shellword"
+	"github.com/wherry-dev/wherry/internal/shellword"
 )
 
 // The modes of entries in a git tree, apart from that of an ordinary file.
