@@ -73,7 +73,7 @@ func (o *Options) classify(err error, sent traffic, text string) error {
 
 	isRefusal := failure.pause <= 0 && HasStatus(err, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden,
 		http.StatusUnprocessableEntity, http.StatusMovedPermanently, http.StatusPermanentRedirect, http.StatusNotFound, http.StatusConflict)
-	needsPerson := isRefusal || wasNotSent(err) || o.NeedsPerson != nil && o.NeedsPerson(err)
+	needsPerson := isRefusal || wasNotSent(err) || affirms(o.NeedsPerson, err)
 	if needsPerson && !isStalled(err) {
 		return keep.Stalled("Refused", "%w", failure)
 	}
@@ -86,7 +86,7 @@ func (o *Options) provesNoEffect(err error, sent traffic) bool {
 	case sent.requests > 1 || sent.hasSucceeded:
 		// The error is only about the last step. A bucket may exist although its tagging was refused.
 		return false
-	case wasNotSent(err) || o.DidNothing != nil && o.DidNothing(err):
+	case wasNotSent(err) || affirms(o.DidNothing, err):
 		return true
 	}
 
@@ -94,6 +94,9 @@ func (o *Options) provesNoEffect(err error, sent traffic) bool {
 	return sent.requests == 1 && HasStatus(err, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden,
 		http.StatusUnprocessableEntity, http.StatusTooManyRequests)
 }
+
+// affirms reports whether the optional callback is set and returns true for err.
+func affirms(callback func(error) bool, err error) bool { return callback != nil && callback(err) }
 
 func didNothing(err error) bool {
 	e, ok := errors.AsType[*callError](err)

@@ -35,7 +35,10 @@ func (in installation) checkNoRenamedOperator(ctx context.Context, bindings bind
 		// The name alone proves nothing, because the project db-backup looks like backup with a prefix.
 		isNamesake := strings.Contains(b.name, in.project+"-"+managerBinding)
 		sharesKind := slices.ContainsFunc(roles, func(role *object) bool {
-			return b.role.describes(role) && (in.grants(role, "/status") || isNamesake && in.grants(role, ""))
+			if !b.role.describes(role) {
+				return false
+			}
+			return in.grants(role, "/status") || (isNamesake && in.grants(role, ""))
 		})
 		mayShareKind := isNamesake && unread.describe(b.role.object)
 		if !sharesKind && !mayShareKind {

@@ -62,7 +62,8 @@ func Check(out io.Writer, dir, baseImage string) error {
 		for _, original := range scaffold {
 			isGoStage := fromAnyGo.MatchString(original)
 			hasBaseImage := strings.HasPrefix(original, "FROM ") && !isGoStage && instruction == "FROM "+baseImage
-			if isGoStage && fromAnyGo.MatchString(instruction) || hasBaseImage || buildsLike(instruction, original, string(makefile)) {
+			hasGoImage := isGoStage && fromAnyGo.MatchString(instruction)
+			if hasGoImage || hasBaseImage || buildsLike(instruction, original, string(makefile)) {
 				own[i] = original
 			}
 		}

@@ -95,7 +95,8 @@ func markedWebhooks(p *project.Project, group, plural string) (existing existing
 	for _, file := range files {
 		for _, marker := range file.Markers("webhook") {
 			groups := marker.Values("groups")
-			inGroup := slices.Contains(groups, group) || len(groups) == 0 && group == "core"
+			impliesCore := len(groups) == 0 && group == "core"
+			inGroup := slices.Contains(groups, group) || impliesCore
 			if !inGroup || !slices.Contains(marker.Values("resources"), plural) {
 				continue
 			}

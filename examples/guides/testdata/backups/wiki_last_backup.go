@@ -46,7 +46,7 @@ func (r *WikiReconciler) lastBackup(ctx context.Context, obj *v1alpha1.Wiki) (do
 }
 
 // wikiHasHadData reports whether obj has ever had a PVC or a password. A restored object may have
-// only Wherry's annotation, and one from the template of Wherry 0.23.0 only has-data.
+// only Wherry's annotation, or only has-data if its controller kept that record itself.
 func wikiHasHadData(obj *v1alpha1.Wiki) bool {
 	return meta.IsStatusConditionTrue(obj.Status.Conditions, "HasData") ||
 		metav1.HasAnnotation(obj.ObjectMeta, "wherry.dev/data") ||

@@ -60,7 +60,10 @@ func highestTag(ctx context.Context, projectDir, prefix string) (found string, e
 		for tag := range strings.FieldsSeq(merged) {
 			name, hasPrefix := strings.CutPrefix(tag, prefix)
 			parsed, err := version.ParseSemantic(name)
-			if hasPrefix && err == nil && (highest == nil || parsed.GreaterThan(highest)) {
+			if !hasPrefix || err != nil {
+				continue
+			}
+			if highest == nil || parsed.GreaterThan(highest) {
 				highest, found = parsed, tag
 			}
 		}

@@ -107,9 +107,11 @@ func (o oldObject) awaitReady(ctx context.Context) (problem string, err error) {
 	now, err := o.WaitUntil(ctx, o.Object.String()+" is not ready", func(now subject.Snapshot) bool {
 		return !o.wasReady() || now.IsGone() || now.IsReady(sample) || now.Status().IsFinal(sample)
 	})
+	hasOperatorFailed := subject.IgnoreTolerable(err) != nil
+	isUnread := err != nil && now.IsGone()
 	switch {
-	case subject.IgnoreTolerable(err) != nil || err != nil && now.IsGone():
-		return "", err // the operator has failed, or the object could not be read
+	case hasOperatorFailed || isUnread:
+		return "", err
 	case now.IsGone() || now.Obj.GetDeletionTimestamp() != nil:
 		return "it is deleted, or " + o.Object.Version + " is no longer served", nil
 	case o.wasReady() && !now.IsReady(sample):

@@ -31,7 +31,8 @@ func (c *check) keepReconciled(ctx context.Context, objects []oldObject) (reconc
 
 		// By default, a controller is named after its kind.
 		successes, hasController := now.Activity.SuccessesOf[strings.ToLower(o.Object.Kind)]
-		isKindIgnored := now.Activity.Reconciles == 0 || hasController && successes == 0 && o.Sample.LastingError == ""
+		lacksExpectedSuccess := hasController && successes == 0 && o.Sample.LastingError == ""
+		isKindIgnored := now.Activity.Reconciles == 0 || lacksExpectedSuccess
 		switch {
 		case now.Status().IsCurrent():
 			outdated = append(outdated, o)
