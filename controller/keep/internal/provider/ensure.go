@@ -38,7 +38,8 @@ func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Obj
 	switch state.OnEnsure() {
 	case external.Stall:
 		e.retryAfterWait(ctx, condition)
-		return nil, outcome.Stalled(condition.Reason, "%s", condition.Message)
+		return nil, outcome.Stalled(condition.Reason, "%s; the creation is not tried again before %s, even if the spec changes",
+			condition.Message, e.endOfWaitText(condition))
 	case external.Wait:
 		e.retryAfterWait(ctx, condition)
 		return nil, e.stillHidden(condition)
@@ -90,6 +91,11 @@ func (e External[T]) retryAfterWait(ctx context.Context, condition *metav1.Condi
 	unfinished.RetryWithin(ctx, max(remaining, time.Millisecond))
 }
 
+// endOfWaitText returns the end of CreateWait for a message, which is the same in each reconcile.
+func (e External[T]) endOfWaitText(condition *metav1.Condition) string {
+	return external.EndOfWait(condition, e.CreateWait).UTC().Format(time.RFC3339)
+}
+
 // createAndFind creates the external resource and immediately looks it up. Many providers show a
 // new resource right away, so this often saves a reconcile.
 func (e External[T]) createAndFind(ctx context.Context, c client.Client, record resourceRecord, create func() error) (*T, error) {
@@ -134,6 +140,10 @@ func (e External[T]) stillHidden(condition *metav1.Condition) error {
 		remaining := time.Until(external.EndOfWait(condition, e.CreateWait))
 		return outcome.Polling(min(max(remaining, time.Millisecond), providerPoll), names.ReasonDeleting,
 			"the provider does not show the resource, but has confirmed no deletion, and a lookup can miss a resource that is this new")
+	}
+	if condition.Status == metav1.ConditionTrue {
+		return outcome.Polling(providerPoll, names.ReasonCreating, "the provider has shown the resource, but no longer does; "+
+			"a lookup can miss a resource that is this new, so it counts as gone only at %s", e.endOfWaitText(condition))
 	}
 	if condition.Message == "" {
 		return errCreating
