@@ -187,7 +187,7 @@ func TestSetupFailsWithoutTheKinds(t *testing.T) {
 	}
 
 	// The RemoteAppReconciler also needs both of its durations.
-	for _, r := range []RemoteAppReconciler{{Poll: time.Second}, {Timeout: time.Second}} {
+	for _, r := range []*RemoteAppReconciler{{Poll: time.Second}, {Timeout: time.Second}} {
 		message := fmt.Sprint(r.SetupWithManager(mgr))
 		namesFields := strings.Contains(message, "Poll and Timeout")
 		wantEqual(t, "the error names the fields", namesFields, true)
