@@ -28,6 +28,15 @@ func TestReadyWhen(t *testing.T) {
 			readyWhen: []string{"Ready"},
 			status:    conditionsYAML("Ready=True, observedGeneration: 2"),
 		},
+		"types with dots are waited for": {
+			readyWhen: []string{"status.example.com/Up", "db.Ready"},
+			status:    "conditions: []",
+			wantErr:   "the condition status.example.com/Up is missing",
+		},
+		"a reported type may look like a field": {
+			readyWhen: []string{"status.up"},
+			status:    conditionsYAML("status.up=True"),
+		},
 		"outdated": {
 			readyWhen: []string{"Programmed"},
 			status:    conditionsYAML("Programmed=True, observedGeneration: 1"),
@@ -144,7 +153,10 @@ func TestReadyWhenAField(t *testing.T) {
 
 // A rule that can never be met is an error, so that it does not look like an ordinary wait.
 func TestReadyWhenRefusesAMalformedField(t *testing.T) {
-	for _, rule := range []string{"Ready=True", ".status.phase=Up", "status..phase=Up", "status.phase=", "status.phase=Up|", "data.key=x"} {
+	for _, rule := range []string{
+		"Ready=True", ".status.phase=Up", "status..phase=Up", "status.phase=", "status.phase=Up|", "data.key=x",
+		"status.phase", ".status.phase", "status.health.status",
+	} {
 		err := keep.Ready(keep.With(customResourceWithStatus(t, "phase: Up"), keep.ReadyWhen(rule)))
 
 		wantError(t, err, `as in "status.phase=Running|Succeeded"`)

@@ -108,6 +108,8 @@ type brokerFixture struct {
 	broker    *api.Broker
 	app       fakeBroker
 	requests  atomic.Int64 // of the operator for pods and PVCs, without watches
+
+	stopOperator func()
 }
 
 // startBrokerOperator returns a fixture whose Broker has not been created yet.
@@ -115,13 +117,16 @@ func startBrokerOperator(t *testing.T, reportLostClaims bool) *brokerFixture {
 	ns := createNamespace(t)
 	f := &brokerFixture{T: t, namespace: ns, broker: newBroker(ns)}
 	create(t, newStorageClass(ns))
+	f.startOperator(reportLostClaims)
+	return f
+}
 
+func (f *brokerFixture) startOperator(reportLostClaims bool) {
 	observe := func(req *http.Request, res *http.Response) {
 		countRequests(&f.requests, req.Method, "pods")(req, res)
 		countRequests(&f.requests, req.Method, "persistentvolumeclaims")(req, res)
 	}
-	startManager(t.Context(), t, optionsFor(ns), observe, f.app.controller(reportLostClaims))
-	return f
+	f.stopOperator = startManager(f.Context(), f.T, optionsFor(f.namespace), observe, f.app.controller(reportLostClaims))
 }
 
 // newBrokerFixture returns once three members hold data.

@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/fault"
@@ -37,6 +38,8 @@ func TestBroker(t *testing.T) {
 		"eviction":             testBrokerAllowsOneEviction,
 		"broken image":         testBrokerNamesABrokenImage,
 		"mistyped class":       testBrokerNamesAMistypedClass,
+		"corrected class":      testCorrectedClassNamesTheWayOut,
+		"class of an old PVC":  testNewBrokerNamesAnOldClaim,
 		"drain":                testBrokerDrainsBeforeItShrinks,
 		"drain without answer": testBrokerKeepsItsSizeWithoutAnAnswer,
 		"drain and growth":     testBrokerDrainSurvivesAReplacement,
@@ -45,6 +48,7 @@ func TestBroker(t *testing.T) {
 		"successor":            testNewBrokerGetsTheOldData,
 		"lost claim":           testBrokerMemberIsReseeded,
 		"reported claim":       testBrokerReportsALostClaim,
+		"adopted claims":       testExistingBrokerAdoptsItsClaims,
 		"deleting policies":    testDeletingPoliciesOfAStatefulSet,
 		"settled":              testSettledBrokerReadsNoPodOrClaim,
 	} {
@@ -183,17 +187,50 @@ func testBrokerNamesABrokenImage(t *testing.T) {
 	expect.Equal(t, "the second member's pod", f.pods()["queue-1"], before["queue-1"])
 }
 
-// The status names a storage class that does not exist, and the guide's steps correct it.
-func testBrokerNamesAMistypedClass(t *testing.T) {
+// newMistypedBroker returns once the status names a storage class that does not exist.
+func newMistypedBroker(t *testing.T) *brokerFixture {
 	f := startBrokerOperator(t, false)
 	f.broker.Spec.StorageClass = new("fsat")
 	create(t, f.broker)
 	f.awaitStatus("ChildNotReady", `the storage class "fsat"`, "Pod queue-0 is not ready", "unbound")
+	return f
+}
+
+// A Broker with a mistyped class can be created again once its PVC and its password are gone.
+func testBrokerNamesAMistypedClass(t *testing.T) {
+	f := newMistypedBroker(t)
 
 	f.deleteBroker()
 	f.delete(f.claim(0), &corev1.Secret{ObjectMeta: objectMeta(f.namespace, "queue-password")})
 	f.broker = newBroker(f.namespace)
 	create(t, f.broker)
+	f.awaitMembers(3)
+}
+
+// Undoing the correction of a class would restore the typo, so the refusal has another way out.
+func testCorrectedClassNamesTheWayOut(t *testing.T) {
+	f := newMistypedBroker(t)
+
+	f.change(`{"storageClass":"` + f.namespace + `"}`)
+	f.awaitStatus("Refused", `never bound because the storage class "fsat" is wrong`,
+		"delete the StatefulSet with --cascade=orphan, and then those PVCs and their pods")
+
+	harness.Must(t, live.Delete(t.Context(), f.statefulSet(), client.PropagationPolicy(metav1.DeletePropagationOrphan)))
+	f.awaitStatus("ChildNotReady")
+	f.delete(f.claim(0), f.pod(0))
+	f.awaitMembers(3)
+}
+
+// A new Broker's class exists, but its PVC still has the mistyped one.
+func testNewBrokerNamesAnOldClaim(t *testing.T) {
+	f := newMistypedBroker(t)
+
+	f.deleteBroker()
+	f.broker = newBroker(f.namespace)
+	create(t, f.broker)
+	f.awaitStatus("ChildNotReady", "if it was never bound and has another class, delete it and its pod")
+
+	f.delete(f.claim(0), f.pod(0))
 	f.awaitMembers(3)
 }
 
@@ -281,7 +318,7 @@ func testRefusedGrowthHoldsBackRollouts(t *testing.T) {
 	})
 
 	f.change(`{"storage":"2Gi","image":"example.com/broker:2"}`)
-	f.awaitStatus("Refused", "data-queue-0")
+	f.awaitStatus("Refused", "data-queue-0", "set the size back to 1Gi", "rollouts and scaling wait")
 	expect.Equal(t, "the image while the growth is refused", image(), "example.com/broker:1")
 
 	f.change(`{"storage":"1Gi"}`)
@@ -307,6 +344,10 @@ func testNewBrokerGetsTheOldData(t *testing.T) {
 	f.broker = newBroker(f.namespace)
 	create(t, f.broker)
 	f.awaitStatus("DataMissing", "queue-password")
+
+	// The message must also name the PVCs once the loss is recorded, and they are no longer listed.
+	f.change(`{"config":"new"}`)
+	f.awaitStatus("DataMissing", "old password in the PVCs data-queue-<ordinal>", "delete them too to start afresh")
 }
 
 // loseClaim deletes a member's PVC and its pod, and returns once Kubernetes has made an empty PVC.
@@ -343,6 +384,52 @@ func testBrokerReportsALostClaim(t *testing.T) {
 	_, value, _ := strings.Cut(message, "wherry.dev/give-up=")
 	mergePatch(t, f.broker, `{"metadata":{"annotations":{"wherry.dev/give-up":"`+value+`"}}}`)
 	f.awaitMembers(3)
+}
+
+// A Broker from before ReportLostClaims needs Adopt for its PVCs. That restarts no member, and does
+// not hide a later loss.
+func testExistingBrokerAdoptsItsClaims(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	pods, claims := f.pods(), f.claims()
+	f.stopOperator()
+	f.startOperator(true)
+	f.awaitStatus("NameTaken", "data-queue-0")
+	f.stopOperator()
+
+	harness.Must(t, f.applyDataWithAdopt())
+
+	f.startOperator(true)
+	f.awaitMembers(3)
+	expect.Equal(t, "the pods", f.pods(), pods)
+	expect.Equal(t, "the PVCs", f.claims(), claims)
+
+	f.stopOperator()
+	f.loseClaim(1)
+	_, reason, message := keep.StateOf(f.applyDataWithAdopt())
+	expect.Equal(t, "the reason after a loss", reason, "DataMissing")
+	expect.Contains(t, "the message after a loss", message, "data-queue-1")
+}
+
+// applyDataWithAdopt applies the password and the PVCs as the example does with ReportLostClaims,
+// but adds Adopt to the PVCs' rules.
+func (f *brokerFixture) applyDataWithAdopt() error {
+	f.Helper()
+	harness.Must(f, reload(f.T, f.broker))
+	password := &corev1.Secret{ObjectMeta: objectMeta(f.namespace, "queue-password")}
+	all := []client.Object{keep.With(password, keep.Once, keep.Retain)}
+
+	set := f.statefulSet()
+	for ordinal := range 3 {
+		claim, template := f.claim(ordinal), set.Spec.VolumeClaimTemplates[0]
+		claim.Labels, claim.Annotations, claim.Spec = set.Spec.Selector.MatchLabels, template.Annotations, template.Spec
+		all = append(all, keep.With(claim, keep.Once, keep.Retain, keep.Adopt))
+	}
+
+	children := keep.Children{
+		FieldOwner: "broker-controller",
+		Kinds:      []client.ObjectList{&corev1.SecretList{}, &corev1.PersistentVolumeClaimList{}},
+	}
+	return children.Apply(f.Context(), live, f.broker, all...)
 }
 
 func testSettledBrokerReadsNoPodOrClaim(t *testing.T) {

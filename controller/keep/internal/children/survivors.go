@@ -63,6 +63,17 @@ func (g *guard) wouldInherit(ctx context.Context, c *claimGuard) (bool, error) {
 	return getErr == nil, getErr
 }
 
+// claimPatterns returns how the call's StatefulSets name their claims. It uses only the manifests,
+// because the claims are no longer listed once a loss has been recorded.
+func (g *guard) claimPatterns() (patterns []string) {
+	for _, c := range g.statefulSets {
+		for _, template := range statefulSetFields(c.manifest.Object).Spec.Templates {
+			patterns = append(patterns, template.Metadata.Name+"-"+c.Key.Name+"-<ordinal>")
+		}
+	}
+	return patterns
+}
+
 // admitStatefulSet is like [guard.admit]. A StatefulSet that inherits claims waits until the
 // passwords can be read, because no later call looks for survivors once it is the owner's child.
 func (g *guard) admitStatefulSet(ctx context.Context, c *claimGuard) error {

@@ -21,7 +21,7 @@ func (p *progress) judgeByReadyWhen(kind schema.GroupKind, obj client.Object, ru
 	var conditionTypes []string
 	var fields []fieldRule
 	for _, rule := range rules {
-		if !strings.Contains(rule, "=") {
+		if p.isConditionType(rule) {
 			conditionTypes = append(conditionTypes, rule)
 			continue
 		}
@@ -41,6 +41,15 @@ func (p *progress) judgeByReadyWhen(kind schema.GroupKind, obj client.Object, ru
 		return v, nil
 	}
 	return judgeFields(obj, fields)
+}
+
+// isConditionType reports whether a rule names a condition rather than a field. A condition type may
+// contain dots, so "status.phase" counts as a field only if the object reports no such condition, and
+// "status.example.com/Up" never does.
+func (p *progress) isConditionType(rule string) bool {
+	looksLikePath := strings.HasPrefix(strings.TrimPrefix(rule, "."), "status.") && !strings.Contains(rule, "/")
+	isReported := p.condition(rule).Status != ""
+	return !strings.Contains(rule, "=") && (isReported || !looksLikePath)
 }
 
 // judgeNamed returns the verdict for the ReadyWhen rule: every named condition must be True and up

@@ -88,6 +88,10 @@ func (f *storageFields) hintForTemplates() (hint string) {
 			hint += fmt.Sprintf("; if a PVC is unbound, check that %s exists", template.describeClass())
 		}
 	}
+	if hint != "" {
+		// A PVC from an earlier StatefulSet keeps its class, whatever the template says now.
+		hint += ", and if it was never bound and has another class, delete it and its pod"
+	}
 	return hint
 }
 

@@ -81,7 +81,7 @@ func TestMessageForManyLossesFitsIntoACondition(t *testing.T) {
 	}
 	r.Judge()
 
-	message := r.Loss(r.passed).Error()
+	message := r.Loss(r.passed, nil).Error()
 
 	_, value, _ := strings.Cut(message, names.GiveUpAnnotation+"=")
 	expect.Equal(t, "the message fits", len(message) <= 32768, true)
