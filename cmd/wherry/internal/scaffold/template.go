@@ -74,7 +74,8 @@ func addFromTemplate(p *project.Project, v project.Values, template string) (res
 	if template == externalTemplate {
 		add = addExternal
 		if hasProvider(p) {
-			result.IfBroken = "If you have replaced the client in internal/provider, the template no longer fits it. In that case, " + copyInstead + "."
+			result.IfBroken = "If you have replaced the client in internal/provider, the template no longer fits it. " +
+				"In that case, " + copyInstead + "."
 		}
 	}
 
