@@ -88,6 +88,7 @@ var suites = []suite{
 	}},
 	{dir: "integration/keep", omitted: []omission{
 		{name: "TestOldChildViolatesAPolicy", reason: "needs ValidatingAdmissionPolicy", before: 30},
+		{name: "TestReplaceChangesThePodManagementPolicy", reason: needsCollector},
 	}},
 	{dir: "integration/database", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
