@@ -40,7 +40,7 @@ cd backup
 
 	removePodWebhook(t, term, guide)
 	removeIngressController(t, term, guide)
-	contains(t, term.mustRun(t, guide.retireVersion), "delete the webhook configurations from the cluster")
+	contains(t, term.mustRun(t, guide.retireVersion), "the last webhook marker is gone")
 	removeRestoreKind(t, term, guide)
 	term.mustRun(t, guide.deleteNamespacesConfig)
 

@@ -32,7 +32,8 @@ func TestTutorial(t *testing.T) {
 		text:   read(t, "testdata/tutorial/older_test.go"),
 	}
 	runTest := step{text: "go test -vet=off ./internal/webhook/v1alpha1\n", output: "ok ...\n"}
-	noWarnings := step{text: "! grep -v '^TestUpgradeFromTag is waiting for the first release' bin/warnings.txt\n"}
+	noWarnings := step{text: "test -e bin/warnings.txt\n" +
+		"if grep -v '^TestUpgradeFromTag is waiting for the first release' bin/warnings.txt; then exit 1; fi\n"}
 	followPage(t, "docs/tutorial.md", addTest, runTest, noWarnings)
 }
 
