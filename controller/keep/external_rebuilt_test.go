@@ -6,10 +6,14 @@ package keep_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -64,6 +68,24 @@ func TestConditionOfADeletedResourceCanBeRemoved(t *testing.T) {
 		}))
 
 		expect.Equal(t, "the condition", meta.FindStatusCondition(m.site.Status.Conditions, "Created"), nil)
+	})
+}
+
+// A conflict sets no Ready condition, but External's condition alone could pass for readiness.
+func TestRebuiltStatusIsNotReadyAfterAConflict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.external.Condition = "RecordReady"
+		p.recordVisible = true
+
+		wantConflict(t, runInStatus(t.Context(), p.client, p.site, func(ctx context.Context) error {
+			must(t, onlyError(p.external.Ensure(ctx, p.client, p.site, p.createRecord)))
+			p.site.Status = SiteStatus{}
+			return apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "connection", errTimeout)
+		}))
+
+		reload(t, p.client, p.site)
+		expect.Equal(t, "a parent takes the Site for ready", keep.Ready(p.site) == nil, false)
 	})
 }
 

@@ -102,16 +102,19 @@ func (r *Reconcile) NoteResource(conditionType string, condition *metav1.Conditi
 }
 
 // RestoreResources adds the recorded conditions that are missing, as they are after the reconciler
-// has assigned a new status. Without them, a stale lookup could cause a duplicate or a leak.
-func (r *Reconcile) RestoreResources(conditions *[]metav1.Condition) {
+// has assigned a new status. Without them, a stale lookup could cause a duplicate or a leak. It
+// reports whether it has added any.
+func (r *Reconcile) RestoreResources(conditions *[]metav1.Condition) (hasAdded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	for _, condition := range r.resources {
 		if meta.FindStatusCondition(*conditions, condition.Type) == nil {
 			*conditions = append(*conditions, condition)
+			hasAdded = true
 		}
 	}
+	return hasAdded
 }
 
 // IsStopping reports whether the controller is shutting down. It is false if the reconcile has

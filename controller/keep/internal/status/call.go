@@ -146,7 +146,8 @@ func (s *statusCall) runWork(ctx context.Context, work workFunc) workResult {
 // on the debug page. This is done here because the entry shows the final message, which names the
 // remaining finalizers.
 func (s *statusCall) setConditions(ctx context.Context, done workResult) {
-	s.reconcile.RestoreResources(s.fields.Conditions)
+	hasRestored := s.reconcile.RestoreResources(s.fields.Conditions)
+	storesRecord := hasRestored || !s.reconcile.Data.IsEmpty()
 
 	if !done.state.IsConflict() {
 		state := s.stateToReport(done)
@@ -154,8 +155,8 @@ func (s *statusCall) setConditions(ctx context.Context, done workResult) {
 			showWait(ctx, state) // the deletion now waits only for other finalizers
 		}
 		s.fields.Report(state, s.before.generation, s.before.conditions)
-	} else if !s.reconcile.Data.IsEmpty() && meta.FindStatusCondition(*s.fields.Conditions, names.Ready) == nil {
-		// If the record were the only condition, the object would no longer hold back a parent's stages.
+	} else if storesRecord && meta.FindStatusCondition(*s.fields.Conditions, names.Ready) == nil {
+		// If a record were the only condition, the object would no longer hold back a parent's stages.
 		state := outcome.State{Condition: names.Reconciling, Reason: names.ReasonRetrying, Message: done.failure.Error()}
 		s.fields.Report(state, s.before.generation, s.before.conditions)
 	}
