@@ -127,10 +127,39 @@ func TestBareForget(t *testing.T) {
 	})
 }
 
-func TestOverwrittenRecordStartsNoFight(t *testing.T) {
+// A single loss of the annotation, as with kubectl replace, is no fight, even for a new object.
+func TestReplacedObjectGetsItsRecordBack(t *testing.T) {
 	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
 		m.wantReason("Reconciled")
+		want := m.site.Annotations[recordAnnotation]
 		m.patchAsUser(m.site, removeAnnotations)
+
+		m.wantReason("Reconciled")
+		expect.Equal(t, "the annotation", m.site.Annotations[recordAnnotation], want)
+	})
+}
+
+// A parent may undo the annotation before the next write, which then fails with a conflict.
+func TestFastParentDoesNotHoldUpACreation(t *testing.T) {
+	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
+		m.onRequest("status Site blog", func() error {
+			if m.site.Annotations[recordAnnotation] != "" {
+				m.patchAsUser(clone(m.site), removeAnnotations)
+			}
+			return nil
+		})
+
+		wantError(t, m.reconcile(), "object was modified")
+		m.wantReason("Reconciled")
+	})
+}
+
+func TestOverwrittenRecordStartsNoFight(t *testing.T) {
+	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
+		for range 2 {
+			m.wantReason("Reconciled")
+			m.patchAsUser(m.site, removeAnnotations)
+		}
 		before := clone(m.site)
 
 		for range 3 {

@@ -155,13 +155,16 @@ func TestExternalLetsAParentOverwriteItsAnnotations(t *testing.T) {
 	f.startMailOperator()
 	f.waitForMailbox()
 
-	// The new generation shows when the operator has seen the Site without its annotations.
-	f.patch(f.site, `{"metadata":{"annotations":null},"spec":{"image":"web:2"}}`)
-	f.waitUntilTrue("the change is reconciled", func() bool {
-		f.reload(f.site)
-		return f.readyCondition().ObservedGeneration == f.site.Generation
-	})
-	expect.Equal(t, "annotations", len(f.site.Annotations), 0)
+	// The annotation comes back only once. The new generation shows when the operator has seen the
+	// Site without it.
+	for round, want := range []int{1, 0} {
+		f.patch(f.site, fmt.Sprintf(`{"metadata":{"annotations":null},"spec":{"image":"web:%d"}}`, round+2))
+		f.waitUntilTrue("the change is reconciled", func() bool {
+			f.reload(f.site)
+			return f.readyCondition().ObservedGeneration == f.site.Generation
+		})
+		expect.Equal(t, "annotations", len(f.site.Annotations), want)
+	}
 
 	f.deleteAndWait(f.site)
 	expect.Equal(t, "the mailbox exists", f.hasMailbox("a"), false)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/cache"
@@ -86,6 +88,18 @@ func (r resourceRecord) noteFound(ctx context.Context, place string) error {
 
 	last, _ := r.lastFound()
 	return r.store(ctx, r.objectHash()+"/"+place+"/"+last.rest)
+}
+
+// confirm stores the condition as True.
+func (r resourceRecord) confirm(ctx context.Context) error {
+	endsCreation := meta.IsStatusConditionPresentAndEqual(*r.conditions(), r.name, metav1.ConditionUnknown)
+	err := r.save(ctx, r.client, metav1.Condition{Status: metav1.ConditionTrue, Reason: names.ReasonFound})
+	if err == nil && endsCreation {
+		// This happens once for each resource, so it cannot feed a fight. A new object then needs no
+		// memory, and gets its annotation back if kubectl replace removes it.
+		r.dropMemory(writtenValue)
+	}
+	return err
 }
 
 // store writes the annotation, or removes it if value is empty. External can work without it, so a

@@ -29,7 +29,7 @@ func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Obj
 	defer func() { running.For(ctx, obj).NoteResource(e.Condition, record.get()) }()
 	e.warnIfDisowned(ctx, record)
 
-	found, state, err := e.findAndConfirm(ctx, c, record)
+	found, state, err := e.findAndConfirm(ctx, record)
 	if found != nil || err != nil {
 		return found, err
 	}
@@ -116,7 +116,7 @@ func (e External[T]) createAndFind(ctx context.Context, c client.Client, record 
 		return nil, err
 	}
 
-	found, _, err := e.findAndConfirm(ctx, c, record)
+	found, _, err := e.findAndConfirm(ctx, record)
 	if found == nil && err == nil {
 		return nil, errCreating
 	}
@@ -154,7 +154,7 @@ func (e External[T]) stillHidden(condition *metav1.Condition) error {
 // findAndConfirm looks up the external resource. If it exists and belongs to this cluster, it brings
 // the annotation up to date, and stores the condition as True unless the provider has accepted a
 // deletion. If the resource is missing, the returned case tells Ensure what to do.
-func (e External[T]) findAndConfirm(ctx context.Context, c client.Client, record resourceRecord) (*T, external.Case, error) {
+func (e External[T]) findAndConfirm(ctx context.Context, record resourceRecord) (*T, external.Case, error) {
 	result := e.lookUp(ctx)
 	state := e.caseOf(record, result)
 	if len(result.matches) == 0 {
@@ -169,7 +169,7 @@ func (e External[T]) findAndConfirm(ctx context.Context, c client.Client, record
 		err = record.noteFound(ctx, result.place)
 	}
 	if err == nil && state.OnEnsure() == external.Confirm {
-		err = record.save(ctx, c, metav1.Condition{Status: metav1.ConditionTrue, Reason: names.ReasonFound})
+		err = record.confirm(ctx)
 	}
 	if err != nil {
 		return nil, state, err
