@@ -63,6 +63,18 @@ func TestInstallerSurvivesFailuresAndDryRuns(t *testing.T) {
 	expect.Equal(t, "deployed", f.kubectl("get serviceaccount manager --namespace=kube-public --ignore-not-found"), "")
 }
 
+// A parallel make that prints its directory, as make -j -C does, writes the same installer.
+func TestParallelMakeRendersOnlyManifests(t *testing.T) {
+	f := newFixture(t)
+
+	output := f.mustMake("--jobs=2 --directory=. build-installer", account("default"))
+
+	installer, err := os.ReadFile(filepath.Join(f.dir, "dist/install.yaml"))
+	harness.Must(t, err)
+	expect.Equal(t, "installer", string(installer), documents(account("default")))
+	wantMention(t, output, "warning", false)
+}
+
 // A missing or damaged IMG does not replace the running image. A first deploy needs none.
 func TestImageMustBeNamed(t *testing.T) {
 	f := newFixture(t)
