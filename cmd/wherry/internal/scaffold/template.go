@@ -22,16 +22,10 @@ import (
 const (
 	statefulTemplate = "stateful"
 	externalTemplate = "external"
-)
 
-// templateLibrary returns the oldest Wherry on which a template's code has been tested, and the
-// package of it that a project without the template may not have vendored.
-func templateLibrary(template string) (release, pkg string) {
-	if template == externalTemplate {
-		return "0.25.0", externalPackage
-	}
-	return "0.24.0", origin.Root + "/controller/keep"
-}
+	// templateRelease is the oldest Wherry on which the templates' code and tests are known to work.
+	templateRelease = "0.25.0"
+)
 
 // TemplateNames returns the values of the --template flag.
 func TemplateNames() []string { return []string{statefulTemplate, externalTemplate} }
@@ -58,14 +52,16 @@ func (a AddKind) checkTemplate() error {
 // checkLibrary returns an error if the project's Wherry is too old for the template. If its release
 // is unknown, the check that compiles the new code still catches a missing function.
 func checkLibrary(ctx context.Context, p *project.Project, template string) error {
-	templateRelease, pkg := templateLibrary(template)
 	release := origin.UsedRelease(ctx, p.Files.Dir)
 	if release != "" && semver.Compare("v"+release, "v"+templateRelease) < 0 {
 		return fmt.Errorf("the template %s needs Wherry %s or later, but this project uses %s: run wherry upgrade first",
 			template, templateRelease, release)
 	}
 
-	return checkVendored(p, pkg)
+	if template == externalTemplate {
+		return checkVendored(p, externalPackage)
+	}
+	return checkVendored(p, origin.Root+"/controller/keep")
 }
 
 // addFromTemplate writes a kind from the named template. The kind's API package must exist.
