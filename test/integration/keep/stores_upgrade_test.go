@@ -5,6 +5,7 @@ package keep_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -63,4 +64,29 @@ func TestSettledCustomResourceIsReadOnce(t *testing.T) {
 	f.must(apply())
 
 	expect.Equal(t, "reads of the child", reads, 1)
+}
+
+// A password's mark has room for only some of its siblings. Without Status, the others are in no
+// record once a parent has removed the owner's annotation, which must not make them news each time.
+func TestCustomResourcesBesideAPasswordStartNoFight(t *testing.T) {
+	f := newFixture(t)
+	var annotated []string
+
+	f.must(f.reconcileTimes(4, func(ctx context.Context) error {
+		site := &Site{ObjectMeta: f.named("a")}
+		if err := liveClient.Get(ctx, client.ObjectKeyFromObject(site), site); err != nil {
+			return err
+		}
+		children := []client.Object{retained(f.password("login"))}
+		for i := range 8 {
+			children = append(children, keep.With(f.object(unknownYAML.named(fmt.Sprint("topic-", i))), keep.Retain))
+		}
+
+		err := storeSet.Apply(ctx, liveClient, site, children...)
+		annotated = append(annotated, yesOrNo(site.Annotations[dataAnnotation] != ""))
+		f.replaceSite()
+		return err
+	})...)
+
+	expect.Equal(t, "the owner is annotated after each reconcile", strings.Join(annotated, " "), "yes yes no no")
 }
