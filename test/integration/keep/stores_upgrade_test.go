@@ -5,10 +5,16 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -89,4 +95,29 @@ func TestCustomResourcesBesideAPasswordStartNoFight(t *testing.T) {
 	})...)
 
 	expect.Equal(t, "the owner is annotated after each reconcile", strings.Join(annotated, " "), "yes yes no no")
+}
+
+// Release 0.24.0 recorded no custom resource, so its operators needed no right to patch the owner.
+// The condition must not claim an annotation that the server has denied.
+func TestDeniedAnnotationForAnExistingCustomResourceIsReported(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.reconcileStore(unknownYAML, keep.Retain, keep.Recreate)) // this leaves no record
+	denying := f.clientWithHook(func(verb string, obj client.Object) error {
+		if _, isOwner := obj.(*Site); isOwner && verb == "patch" {
+			return apierrors.NewForbidden(corev1.Resource("sites"), obj.GetName(), errors.New("no role allows it"))
+		}
+		return nil
+	})
+
+	f.must(f.reconcileOnce(func(ctx context.Context) error {
+		site := &Site{ObjectMeta: f.named("a")}
+		f.reload(site)
+		_, err := keep.Status(ctx, denying, site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
+			return ctrl.Result{}, storeSet.Apply(ctx, denying, site, keep.With(f.object(unknownYAML), keep.Retain))
+		})
+		return err
+	}))
+
+	f.reload(f.site)
+	expect.Equal(t, "reason of HasData", meta.FindStatusCondition(f.site.Status.Conditions, "HasData").Reason, "NotAnnotated")
 }
