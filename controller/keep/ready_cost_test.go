@@ -18,8 +18,8 @@ func (s countingStatus) MarshalJSON() ([]byte, error) {
 	return []byte(`{"phase": "Pending"}`), nil
 }
 
-// The hint about storage searches all other objects, so building it for each one would make a check of
-// many pods quadratic.
+// The hint about storage searches all other objects, so building it for each one would make a check
+// of many pods quadratic.
 func TestReadyExplainsOnlyTheObjectThatItReports(t *testing.T) {
 	var ofFirst, ofSecond int
 
