@@ -239,10 +239,11 @@ webhooks:
   timeoutSeconds: 30
   namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: $NAMESPACE}}
   clientConfig: {}
-  rules: [{apiGroups: [""], apiVersions: [v1]}]`
+  rules: [{apiGroups: ["*"], apiVersions: [v1]}]`
 
-// installWebhook serves a mutating webhook for one operation on a core resource in the test's
-// namespace. The API server starts to call it a moment later.
+// installWebhook serves a mutating webhook for one operation on a resource in the test's namespace.
+// The API server starts to call it a moment later. Don't edit its configuration, because the server
+// can miss an update that closely follows the creation.
 func (f *fixture) installWebhook(operation, resource string, handler admission.HandlerFunc) {
 	f.installWebhookServer(operation, resource, &admission.Webhook{Handler: handler})
 }

@@ -40,14 +40,9 @@ func (f *fixture) denyWith409(sample manifest, reason metav1.StatusReason, messa
 		response.Result.Reason = reason
 		return response
 	})
-	f.patchWebhookForAllGroups()
 
 	f.waitUntilCreateIsRejected(f.object(sample.named("probe")))
 	return &left
-}
-
-func (f *fixture) patchWebhookForAllGroups() {
-	f.editAsUser(f.object(webhookConfigurationYAML), replaceField("webhooks.0.rules.0.apiGroups", `["*"]`))
 }
 
 // A denial makes the owner not ready, whichever write it hits, and never causes a replacement.

@@ -39,7 +39,6 @@ func (f *fixture) denyWith404(operation, resource string, obj client.Object) {
 // denyWrites installs a webhook for UPDATE or DELETE, and waits until it denies a dry run for obj.
 func (f *fixture) denyWrites(operation, resource string, obj client.Object, deny admission.HandlerFunc) {
 	f.installWebhook(operation, resource, deny)
-	f.patchWebhookForAllGroups()
 
 	dryRun := func() error {
 		probe := obj.DeepCopyObject().(client.Object)

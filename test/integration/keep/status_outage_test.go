@@ -56,7 +56,6 @@ func (f *fixture) installStatusWebhook(fail http.HandlerFunc, shouldFail func(re
 			allow(w, r)
 		}
 	}))
-	f.patchWebhookForAllGroups()
 
 	f.waitUntilTrue("the webhook is active", func() bool {
 		f.must(liveClient.Status().Update(f.Context(), f.site.DeepCopy(), client.DryRunAll))

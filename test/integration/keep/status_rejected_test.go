@@ -103,7 +103,6 @@ func TestDeniedStatusEndsReady(t *testing.T) {
 				}
 				return admission.Allowed("")
 			})
-			f.patchWebhookForAllGroups()
 			f.waitUntilTrue("the webhook is active", func() bool {
 				probe := f.site.DeepCopy()
 				probe.Status.Address = deniedAddress
