@@ -60,17 +60,16 @@ type result struct {
 
 // run runs the suite's tests, except those that are omitted on the job's release.
 func (j job) run(ctx context.Context) result {
-	cmd := exec.CommandContext(ctx, j.program,
-		"-test.v", "-test.timeout=15m", "-test.run="+j.pattern, "-test.skip="+j.skipPattern())
+	cmd := exec.CommandContext(ctx, j.program, "-test.v", "-test.run="+j.pattern, "-test.skip="+j.skipPattern())
 	cmd.Dir = j.dir
 	cmd.Env = append(compiler.WithFewerCollections(os.Environ()), j.environment()...)
 	cmd.WaitDelay = 10 * time.Second // for programs that a test has left running
 	if j.runsTools {
 		// Each of these tests starts a server of its own.
-		cmd.Args = append(cmd.Args, "-test.parallel=4")
+		cmd.Args = append(cmd.Args, "-test.parallel=4", "-test.timeout=40m")
 		cmd.Env = append(cmd.Env, "PATH="+j.kubectl+string(os.PathListSeparator)+os.Getenv("PATH"))
 	} else {
-		cmd.Args = append(cmd.Args, "-test.parallel=12", "-test.short")
+		cmd.Args = append(cmd.Args, "-test.parallel=12", "-test.timeout=15m", "-test.short")
 	}
 
 	start := time.Now()
