@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"reflect"
 	"runtime"
+	"time"
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/tools/metrics"
@@ -20,7 +21,7 @@ import (
 )
 
 func main() {
-	say(runtime.NumGoroutine() > 1, "goroutines") // signal.Notify starts one too
+	say(hasLastingGoroutine(), "goroutines") // signal.Notify starts one too
 	flag.VisitAll(func(f *flag.Flag) { fmt.Println("flag --" + f.Name) })
 	printRoutes(reflect.ValueOf(http.DefaultServeMux).Elem().FieldByName("tree"))
 
@@ -40,6 +41,19 @@ func say(happened bool, effect string) {
 	if happened {
 		fmt.Println(effect)
 	}
+}
+
+// hasLastingGoroutine reports whether a goroutine other than main's stays. Prometheus starts one
+// for each registration, which on a busy machine can still be returning when main begins.
+func hasLastingGoroutine() bool {
+	deadline := time.Now().Add(2 * time.Second)
+	for runtime.NumGoroutine() > 1 {
+		if time.Now().After(deadline) {
+			return true
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return false
 }
 
 // printRoutes prints the patterns below a value of a ServeMux, which has no method to list them.
