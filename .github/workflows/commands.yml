@@ -1,4 +1,4 @@
-# The two commands of the README, with the oldest and the newest supported Go. full.yml has the other tests.
+# The two commands of the README, on Linux and macOS. full.yml has the other tests.
 name: make run and make test
 on:
   push:
@@ -15,7 +15,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
-        go: ['1.26', '1.27']
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     env:
@@ -30,7 +29,7 @@ jobs:
         persist-credentials: false
     - uses: actions/setup-go@4b73464bb391d4059bd26b0524d20df3927bd417 # v6.3.0
       with:
-        go-version: ${{ matrix.go }}
+        go-version: '1.27'
         cache-dependency-path: '**/go.sum'
     - name: Build the API server
       run: umask 002 && make apiserver

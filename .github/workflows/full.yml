@@ -27,7 +27,7 @@ jobs:
         persist-credentials: false
     - uses: actions/setup-go@4b73464bb391d4059bd26b0524d20df3927bd417 # v6.3.0
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         check-latest: true
         cache-dependency-path: '**/go.sum'
     - name: Install micromamba, with which the tests get stock servers and tools

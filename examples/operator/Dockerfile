@@ -2,7 +2,7 @@
 # make docker-buildx instead, also in .github/workflows/release.yml.
 
 # Go compiles for every architecture on the builder's own, so nothing is emulated.
-FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.27 AS build
 ARG TARGETARCH
 # If go.mod asks for a newer Go than the image has, download it.
 ENV GOTOOLCHAIN=auto

@@ -11,8 +11,8 @@ import (
 	"os"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/cluster/recorder"
@@ -82,7 +82,7 @@ func NewResourceLock(config *rest.Config, recorderProvider recorder.Provider, op
 	}
 	lock := &leaseLock{
 		client: client, namespace: namespace, name: options.LeaderElectionID,
-		identity: host + "_" + uuid.NewString(),
+		identity: host + "_" + uuid.New().String(),
 		labels:   options.LeaderLabels,
 	}
 	if recorderProvider != nil {

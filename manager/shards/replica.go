@@ -16,9 +16,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/go-logr/logr"
-	"github.com/google/uuid"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
@@ -109,7 +109,7 @@ func (r *replica) openLeases() error {
 	if err != nil {
 		return err
 	}
-	id := uuid.NewString()
+	id := uuid.New().String()
 	r.leases = &leases{
 		operator: r.options.LeaderElectionID, count: r.sharding.Count,
 		// A replica that has not renewed its leases for this long has stopped to write. Others can then prepare to take over,

@@ -1,7 +1,8 @@
 module github.com/wherry-dev/wherry/test/release
 
-go 1.26.0
+go 1.27.0
 
-require golang.org/x/mod v0.42.0
-
-require go.yaml.in/yaml/v3 v3.0.5
+require (
+	go.yaml.in/yaml/v3 v3.0.6
+	golang.org/x/mod v0.44.0
+)

@@ -5,8 +5,8 @@ package fake
 
 import (
 	"errors"
+	"uuid"
 
-	"github.com/google/uuid"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/cluster/recorder"
@@ -32,7 +32,7 @@ type ControllableResourceLockInterface interface {
 // process uses, so its user becomes the leader at once. The arguments are
 // ignored.
 func NewResourceLock(_ *rest.Config, _ recorder.Provider, _ leaderelection.Options) (leaderelection.Lock, error) {
-	return &resourceLock{(&Board{}).Lock("fake_" + uuid.NewString())}, nil
+	return &resourceLock{(&Board{}).Lock("fake_" + uuid.New().String())}, nil
 }
 
 type resourceLock struct{ *BoardLock }

@@ -142,7 +142,7 @@ func linkedClone(t *testing.T) string {
 			harness.Must(t, os.Symlink(filepath.Join(source, name), filepath.Join(dir, name)))
 		}
 	}
-	harness.Must(t, os.WriteFile(filepath.Join(dir, "..", "go.work"), []byte("go 1.26.0\n"), 0o600))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "..", "go.work"), []byte("go 1.27.0\n"), 0o600))
 	t.Setenv("GOWORK", "")
 	return dir
 }

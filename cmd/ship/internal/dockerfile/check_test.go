@@ -79,7 +79,7 @@ func TestEdits(t *testing.T) {
 		"unedited":                    {},
 		"comment":                     {dockerfile: edit{"USER", "# Not root.\n\nUSER"}},
 		"Windows line endings":        {dockerfile: edit{"\n", "\r\n"}},
-		"newer Go from a mirror":      {dockerfile: edit{"docker.io/library/golang:1.26", "mirror.example.com/golang:1.27.1"}},
+		"newer Go from a mirror":      {dockerfile: edit{"docker.io/library/golang:1.27", "mirror.example.com/golang:1.28.1"}},
 		"only BASE_IMAGE differs":     {baseImage: "alpine"},
 		"same base in both":           {dockerfile: edit{distroless, "alpine"}, baseImage: "alpine"},
 		"same flags in both":          {dockerfile: withVersion, makefile: withVersion},
@@ -93,7 +93,7 @@ func TestEdits(t *testing.T) {
 		"cgo":                           {dockerfile: edit{"CGO_ENABLED=0", "CGO_ENABLED=1"}, wantErr: "CGO_ENABLED=1"},
 		"a repeated line":               {dockerfile: edit{"USER", "COPY . .\nUSER"}, wantErr: "repeated"},
 		"unfinished line":               {dockerfile: edit{`["/manager"]`, "[\"/manager\"]\nEXPOSE 80 \\"}, wantErr: "added: EXPOSE 80\n"},
-		"another compiler":              {dockerfile: edit{"library/golang:1.26", "acme/go-fips:1.26"}, wantErr: "go-fips"},
+		"another compiler":              {dockerfile: edit{"library/golang:1.27", "acme/go-fips:1.27"}, wantErr: "go-fips"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

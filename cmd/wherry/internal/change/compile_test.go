@@ -10,16 +10,13 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"golang.org/x/tools/go/packages"
 )
 
-// A project may use a newer Go than the one that built the command. Its valid code must pass the
-// check, and each real error must still be reported, once.
-func TestCompileProjectWithNewerGo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it downloads another version of Go")
-	}
-	t.Setenv("GOTOOLCHAIN", "go1.27.3")
-
+// Valid code passes the check, also if it uses the newest features of the language. Each real error
+// is reported once.
+func TestCompile(t *testing.T) {
 	tests := []struct {
 		name    string
 		goLine  string // in go.mod; 1.27 by default
@@ -56,5 +53,39 @@ func TestCompileProjectWithNewerGo(t *testing.T) {
 				t.Errorf("got the errors %q, want one with %q", got.errors, test.wantErr)
 			}
 		})
+	}
+}
+
+// A project may use a newer Go than the one that built the command. If the project's own go command
+// finds no error, then the complaints of the older type checker don't count.
+func TestOnlyOlderGoFails(t *testing.T) {
+	var (
+		newerPackage = packages.Error{
+			Kind: packages.TypeError,
+			Msg:  "package requires newer Go version go1.28 (application built with go1.27)",
+		}
+		newerGoCommand = packages.Error{
+			Kind: packages.UnknownError,
+			Msg:  "This application uses version go1.27 of the source-processing packages but runs version go1.28 of 'go list'.",
+		}
+		newerImport   = packages.Error{Kind: packages.TypeError, Msg: `internal error in importing "iter" (unknown tag)`}
+		typeError     = packages.Error{Kind: packages.TypeError, Msg: "undefined: unknown"}
+		compilerError = packages.Error{Kind: packages.ListError, Msg: "./a.go:2:12: undefined: unknown"}
+	)
+
+	for _, test := range []struct {
+		name string
+		errs []packages.Error
+		want bool
+	}{
+		{"a newer go line", []packages.Error{newerPackage, typeError}, true},
+		{"a newer go command", []packages.Error{newerGoCommand, typeError}, true},
+		{"an import with a newer feature", []packages.Error{newerImport}, true},
+		{"a newer Go that finds an error too", []packages.Error{newerPackage, typeError, compilerError}, false},
+		{"an error with the same Go", []packages.Error{typeError}, false},
+	} {
+		if got := onlyOlderGoFails([]*packages.Package{{Errors: test.errs}}); got != test.want {
+			t.Errorf("%s: got %t, want %t", test.name, got, test.want)
+		}
 	}
 }

@@ -59,8 +59,8 @@ func UserOf(finalizer string, kind schema.GroupKind) (user types.NamespacedName,
 	// "a.b" is either the cluster-scoped user "a.b", or the user "a" in the namespace "b". Only the
 	// right one reproduces the hash.
 	candidates := []types.NamespacedName{{Name: prefix}}
-	if dot := strings.LastIndex(prefix, "."); dot >= 0 {
-		candidates = append(candidates, types.NamespacedName{Name: prefix[:dot], Namespace: prefix[dot+1:]})
+	if name, namespace, found := strings.CutLast(prefix, "."); found {
+		candidates = append(candidates, types.NamespacedName{Name: name, Namespace: namespace})
 	}
 	for _, user := range candidates {
 		if strings.HasPrefix(finalizer, UsedBy(kind, user, "")) {

@@ -10,7 +10,7 @@ jobs:
     steps:
     - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
       with: {persist-credentials: false, submodules: true}
-    # With go-version-file, "go 1.26.0" would install exactly that release, without later security fixes.
+    # With go-version-file, "go 1.27.0" would install exactly that release, without later security fixes.
     - name: Find the minor version of Go
       id: go
       run: sed -nE 's/^(go |toolchain go)(1\.[0-9]+).*/minor=\2/p' go.mod | tail -n 1 >>"$GITHUB_OUTPUT"

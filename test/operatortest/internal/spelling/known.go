@@ -59,8 +59,8 @@ func ParseMarker(comment string) (Marker, bool) {
 // is ambiguous: a:b:c=1 is either the marker a:b:c, or the marker a:b with the argument c.
 func readingsOf(marker string) []string {
 	name, _, hasValue := strings.Cut(marker, "=")
-	if i := strings.LastIndex(name, ":"); hasValue && i >= 0 {
-		return []string{name, name[:i]}
+	if parent, _, found := strings.CutLast(name, ":"); hasValue && found {
+		return []string{name, parent}
 	}
 	return []string{name}
 }

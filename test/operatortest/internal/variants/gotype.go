@@ -14,8 +14,8 @@ import (
 // the kind's own package and those below it count as the project.
 func projectOf(kind reflect.Type) string {
 	path := kind.PkgPath() + "/"
-	if i := strings.LastIndex(path, "/api/"); i >= 0 {
-		return path[:i] + "/"
+	if project, _, found := strings.CutLast(path, "/api/"); found {
+		return project + "/"
 	}
 	return path
 }
