@@ -1,0 +1,72 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package release
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// projectWithClone is a script that creates a program in tagged, which prints the version of a
+// library. It gets that library through clone, a module outside its repository. The library's
+// versions come from directories too, so that nothing is downloaded.
+const projectWithClone = `
+for version in 1 2; do
+	mkdir library$version
+	printf 'module example.com/library\ngo 1.25.0\n' >library$version/go.mod
+	echo "package library; const Version = $version" >library$version/library.go
+done
+
+mkdir clone
+printf 'module example.com/clone\ngo 1.25.0\nrequire example.com/library v1.1.0\n' >clone/go.mod
+echo 'package clone; import "example.com/library"; const Version = library.Version' >clone/clone.go
+
+git init --quiet tagged; cd tagged
+echo 'package main; import "example.com/clone"; func main() { println(clone.Version) }' >main.go
+printf 'module example.com/tagged\ngo 1.25.0\nrequire example.com/clone v0.0.0\n' >go.mod
+go mod edit -replace=example.com/clone=../clone
+go mod edit -replace=example.com/library@v1.1.0=../library1 -replace=example.com/library@v1.2.0=../library2
+go mod tidy
+`
+
+// A release still builds after a directory outside its repository, such as a clone of Wherry, has
+// raised its requirements. That holds for a copy from before the change too.
+func TestCloneMovesOn(t *testing.T) {
+	// setUp moves the user's cache directory, so Go would compile its standard library in each case.
+	t.Setenv("GOCACHE", strings.TrimSpace(run(t, ".", "go env GOCACHE")))
+
+	const (
+		newerLibrary = "go mod edit -require=example.com/library@v1.2.0"
+		newerGo      = "go mod edit -go=1.27.0"
+		workspace    = "go work init .; go work edit -go=1.25.0"
+	)
+	for _, tc := range []struct{ name, beforeTag, inClone, want string }{
+		{name: "newer library", inClone: newerLibrary, want: "2\n"},
+		{name: "newer Go", inClone: newerGo, want: "1\n"},
+		{name: "newer library in a workspace", beforeTag: workspace, inClone: newerLibrary, want: "2\n"},
+		{name: "newer Go in a workspace", beforeTag: workspace, inClone: newerGo, want: "1\n"},
+		{name: "vendored", beforeTag: "go mod vendor", inClone: newerLibrary, want: "1\n"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			root := setUp(t)
+			t.Setenv("GOWORK", "")
+			t.Setenv("GOPROXY", "off")
+			run(t, root, projectWithClone+tc.beforeTag+"\ngit add --all; git commit --quiet --message first; git tag v1")
+			project := filepath.Join(root, "tagged")
+			expect.Equal(t, "output at first", run(t, mustExport(t, project).Dir, "go run ."), "1\n")
+			before := run(t, project, listing)
+
+			run(t, filepath.Join(root, "clone"), tc.inClone)
+			release := mustExport(t, project)
+
+			expect.Equal(t, "output", run(t, release.Dir, "go run ."), tc.want)
+			expect.Equal(t, "repository", run(t, project, listing), before)
+		})
+	}
+}
