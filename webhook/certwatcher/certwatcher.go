@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"os"
 	"sync"
@@ -183,9 +182,6 @@ func (cw *CertWatcher) read() (*tls.Certificate, error) {
 		return nil, nil
 	}
 	certificate, err := tls.X509KeyPair(certPEM, keyPEM)
-	if err == nil && certificate.Leaf == nil { // with GODEBUG=x509keypairleaf=0
-		certificate.Leaf, err = x509.ParseCertificate(certificate.Certificate[0])
-	}
 	if err != nil {
 		return nil, fmt.Errorf("certificate %s with key %s: %w", cw.certPath, cw.keyPath, err)
 	}

@@ -265,16 +265,6 @@ func TestNewFails(t *testing.T) {
 	}
 }
 
-func TestWithoutParsedLeaf(t *testing.T) {
-	t.Setenv("GODEBUG", "x509keypairleaf=0")
-	f := newFiles(t)
-	want := f.renew()
-	cw, err := certwatcher.New(f.cert, f.key)
-	if err != nil || !bytes.Equal(leaf(t, cw), want) {
-		t.Errorf("not the certificate of the files: %v", err)
-	}
-}
-
 func TestCallback(t *testing.T) {
 	f := newFiles(t)
 	first := f.renew()
