@@ -23,8 +23,8 @@
 // failurePolicy Ignore. For a conversion review, the conversion fails.
 //
 // With failurePolicy Ignore, a user can still bypass a webhook with an object that the API server
-// cannot send: a server that was built with Go 1.27 cannot encode more than 10,000 levels of JSON.
-// It then admits the object unchecked.
+// cannot send: a server that was built with Go 1.27 or later cannot encode more than 10,000 levels
+// of JSON. It then admits the object unchecked.
 //
 // The limits also apply to objects that are already stored, so they can block the deletion of an
 // object that is too large. To delete such an object, first exclude it from the webhook.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// Valid code passes the check, also if it uses the newest features of the language. Each real error
+// Valid code passes the check, even if it uses the newest features of the language. Each real error
 // is reported once.
 func TestCompile(t *testing.T) {
 	tests := []struct {

@@ -208,8 +208,8 @@ func TestErrorsChangeNothing(t *testing.T) {
 	}
 }
 
-// A migration raises go.mod to Go 1.26, and lists the lines that pin an older Go. Comments, ranges,
-// other tools and images that download their toolchain do not count.
+// A migration raises the go line to Wherry's, and lists the lines that pin an older Go. Comments,
+// ranges, other tools and images that download their toolchain do not count.
 func TestGoThatIsTooOld(t *testing.T) {
 	setUpProxy(t)
 	dir := newOperator(t, t.TempDir())

@@ -14,7 +14,7 @@ import (
 )
 
 // newPlainModule writes a module with neither Wherry nor controller-runtime. Its Go and Kubernetes
-// are older than the Go 1.26 and Kubernetes v0.37 that Wherry needs.
+// are older than the Go 1.26 and Kubernetes v0.37 that the fixture's Wherry needs.
 func newPlainModule(t *testing.T, dir string) string {
 	t.Helper()
 	writeFiles(t, dir, files{
