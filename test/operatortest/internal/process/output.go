@@ -24,11 +24,23 @@ func Output(ctx context.Context, dir, name string, args ...string) ([]byte, erro
 
 // Outputs is like Output, but also returns the standard error of a successful command.
 func Outputs(ctx context.Context, dir, name string, args ...string) ([]byte, string, error) {
+	return outputs(ctx, dir, nil, name, args)
+}
+
+// OutputOffline is like Output, but the go command gets its modules only from the module cache.
+func OutputOffline(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
+	// A path that matches GONOPROXY would be fetched directly, even if the proxy is off.
+	stdout, _, err := outputs(ctx, dir, []string{"GOPROXY=off", "GONOPROXY=none"}, name, args)
+	return stdout, err
+}
+
+func outputs(ctx context.Context, dir string, env []string, name string, args []string) ([]byte, string, error) {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
 	cmd.Stderr = &stderr
 	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=") // do not inherit the flags of an outer make
+	cmd.Env = append(cmd.Env, env...)
 	cmd.WaitDelay = OutputDelay
 
 	text, err := cmd.Output()

@@ -95,8 +95,16 @@ func updateRequirements(ctx context.Context, moduleDir string) error {
 		return nil
 	}
 
-	// Unlike go mod tidy, this doesn't download what only the libraries' tests need. With -e, the errors
-	// of a package are left for the build to report.
-	_, err = process.Output(ctx, moduleDir, "go", "list", "-mod=mod", "-buildvcs=false", "-e", "./...")
+	if _, err := process.Output(ctx, moduleDir, "go", "list", "-buildvcs=false", "-deps", "./..."); err == nil {
+		return nil // nothing has to change
+	}
+
+	// With -mod=mod, the go command would also ask a proxy for any package that the clone has dropped,
+	// and take a stranger's module of that name. So only go mod download, which ignores imports, may
+	// use the network. With -e, a missing package is left for the build to report.
+	if _, err := process.Output(ctx, moduleDir, "go", "mod", "download"); err != nil {
+		return err
+	}
+	_, err = process.OutputOffline(ctx, moduleDir, "go", "list", "-mod=mod", "-buildvcs=false", "-e", "./...")
 	return err
 }

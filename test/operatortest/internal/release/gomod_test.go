@@ -6,6 +6,8 @@
 package release
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -35,12 +37,23 @@ go mod edit -replace=example.com/library@v1.1.0=../library1 -replace=example.com
 go mod tidy
 `
 
+// setUpClone returns the directory in which it has run projectWithClone and beforeTag. The project
+// then has the tag v1.
+func setUpClone(t *testing.T, beforeTag string) string {
+	t.Helper()
+	// setUp moves the user's cache directory, so Go would compile its standard library again.
+	t.Setenv("GOCACHE", strings.TrimSpace(run(t, ".", "go env GOCACHE")))
+	t.Setenv("GOWORK", "")
+	t.Setenv("GOPROXY", "off")
+
+	root := setUp(t)
+	run(t, root, projectWithClone+beforeTag+"\ngit add --all; git commit --quiet --message first; git tag v1")
+	return root
+}
+
 // A release still builds after a directory outside its repository, such as a clone of Wherry, has
 // raised its requirements. That holds for a copy from before the change too.
 func TestCloneMovesOn(t *testing.T) {
-	// setUp moves the user's cache directory, so Go would compile its standard library in each case.
-	t.Setenv("GOCACHE", strings.TrimSpace(run(t, ".", "go env GOCACHE")))
-
 	const (
 		newerLibrary = "go mod edit -require=example.com/library@v1.2.0"
 		newerGo      = "go mod edit -go=1.27.0"
@@ -54,10 +67,7 @@ func TestCloneMovesOn(t *testing.T) {
 		{name: "vendored", beforeTag: "go mod vendor", inClone: newerLibrary, want: "1\n"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			root := setUp(t)
-			t.Setenv("GOWORK", "")
-			t.Setenv("GOPROXY", "off")
-			run(t, root, projectWithClone+tc.beforeTag+"\ngit add --all; git commit --quiet --message first; git tag v1")
+			root := setUpClone(t, tc.beforeTag)
 			project := filepath.Join(root, "tagged")
 			expect.Equal(t, "output at first", run(t, mustExport(t, project).Dir, "go run ."), "1\n")
 			before := run(t, project, listing)
@@ -69,4 +79,22 @@ func TestCloneMovesOn(t *testing.T) {
 			expect.Equal(t, "repository", run(t, project, listing), before)
 		})
 	}
+}
+
+// If the clone has dropped a package that the release imports, no proxy is asked for it. Anybody
+// could have published a module under the clone's path, and the test would run that code.
+func TestMissingPackageIsNotLookedUp(t *testing.T) {
+	root := setUpClone(t, `mkdir ../clone/dropped; echo 'package dropped' >../clone/dropped/dropped.go
+		echo 'package main; import _ "example.com/clone/dropped"' >dropped.go`)
+	run(t, filepath.Join(root, "clone"), "rm -r dropped; go mod edit -require=example.com/library@v1.2.0")
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("the proxy got a request for %s, want none", r.URL.Path)
+		http.NotFound(w, r)
+	}))
+	defer proxy.Close()
+	t.Setenv("GOPROXY", proxy.URL)
+
+	release := mustExport(t, filepath.Join(root, "tagged"))
+
+	expect.Contains(t, "error of the build", run(t, release.Dir, "! go build ."), "example.com/clone/dropped")
 }
