@@ -29,8 +29,12 @@ func Outputs(ctx context.Context, dir, name string, args ...string) ([]byte, str
 
 // OutputOffline is like Output, but the go command gets its modules only from the module cache.
 func OutputOffline(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
-	// A path that matches GONOPROXY would be fetched directly, even if the proxy is off.
-	stdout, _, err := outputs(ctx, dir, []string{"GOPROXY=off", "GONOPROXY=none"}, name, args)
+	env := []string{
+		"GOPROXY=off",
+		"GONOPROXY=none", // a matching module would be fetched directly, even with the proxy off
+		"GOSUMDB=off",    // the modules in the cache were verified when they were downloaded
+	}
+	stdout, _, err := outputs(ctx, dir, env, name, args)
 	return stdout, err
 }
 

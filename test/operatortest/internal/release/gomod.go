@@ -95,16 +95,25 @@ func updateRequirements(ctx context.Context, moduleDir string) error {
 		return nil
 	}
 
-	if _, err := process.Output(ctx, moduleDir, "go", "list", "-buildvcs=false", "-deps", "./..."); err == nil {
-		return nil // nothing has to change
+	if !isOutdated(ctx, moduleDir) {
+		return nil
 	}
 
 	// With -mod=mod, the go command would also ask a proxy for any package that the clone has dropped,
 	// and take a stranger's module of that name. So only go mod download, which ignores imports, may
-	// use the network. With -e, a missing package is left for the build to report.
+	// use the network. A missing package is left for the build to report.
 	if _, err := process.Output(ctx, moduleDir, "go", "mod", "download"); err != nil {
 		return err
 	}
 	_, err = process.OutputOffline(ctx, moduleDir, "go", "list", "-mod=mod", "-buildvcs=false", "-e", "./...")
 	return err
+}
+
+// isOutdated reports whether the go command rejects the go.mod in moduleDir, or can't find an imported
+// package with it. Other errors of a package don't count, because the operator may not need it.
+func isOutdated(ctx context.Context, moduleDir string) bool {
+	const ifMissing = "{{if not .Name}}{{.ImportPath}}{{end}}"
+	missing, err := process.Output(ctx, moduleDir,
+		"go", "list", "-mod=readonly", "-buildvcs=false", "-e", "-deps", "-f", ifMissing, "./...")
+	return err != nil || len(missing) > 0
 }

@@ -6,11 +6,14 @@
 package release
 
 import (
+	"archive/zip"
+	"bytes"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -37,8 +40,8 @@ go mod edit -replace=example.com/library@v1.1.0=../library1 -replace=example.com
 go mod tidy
 `
 
-// setUpClone returns the directory in which it has run projectWithClone and beforeTag. The project
-// then has the tag v1.
+// setUpClone runs projectWithClone and beforeTag in a new directory, tags the project as v1, and
+// returns the directory.
 func setUpClone(t *testing.T, beforeTag string) string {
 	t.Helper()
 	// setUp moves the user's cache directory, so Go would compile its standard library again.
@@ -87,14 +90,72 @@ func TestMissingPackageIsNotLookedUp(t *testing.T) {
 	root := setUpClone(t, `mkdir ../clone/dropped; echo 'package dropped' >../clone/dropped/dropped.go
 		echo 'package main; import _ "example.com/clone/dropped"' >dropped.go`)
 	run(t, filepath.Join(root, "clone"), "rm -r dropped; go mod edit -require=example.com/library@v1.2.0")
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		t.Errorf("the proxy got a request for %s, want none", r.URL.Path)
-		http.NotFound(w, r)
-	}))
-	defer proxy.Close()
-	t.Setenv("GOPROXY", proxy.URL)
+	t.Setenv("GOPROXY", forbiddenServer(t))
+	t.Setenv("GOFLAGS", "-mod=mod")
 
 	release := mustExport(t, filepath.Join(root, "tagged"))
 
-	expect.Contains(t, "error of the build", run(t, release.Dir, "! go build ."), "example.com/clone/dropped")
+	expect.Contains(t, "error of the build", run(t, release.Dir, "! go build -mod=readonly ."), "example.com/clone/dropped")
+}
+
+// While the clone stays as it is, nothing is downloaded that the operator doesn't need, even if
+// another package of the release is broken.
+func TestUnchangedCloneDownloadsNothing(t *testing.T) {
+	root := setUpClone(t, `mkdir docs; printf 'package docs\nimport _ "embed"\n//go:embed ignored\nvar Text string\n' >docs/docs.go
+		go mod edit -require=example.com/fortests@v1.0.0`)
+	t.Setenv("GOPROXY", forbiddenServer(t))
+
+	release := mustExport(t, filepath.Join(root, "tagged"))
+
+	expect.Equal(t, "output", run(t, release.Dir, "go run ."), "1\n")
+}
+
+// A library that the clone has added comes from the module cache, where the working tree's build has
+// put it. That needs no checksum database, which many machines can reach only through their proxy.
+func TestCloneAddsLibrary(t *testing.T) {
+	root := setUpClone(t, "")
+	t.Setenv("GOMODCACHE", filepath.Join(root, "modules"))
+	t.Setenv("GOFLAGS", "-modcacherw")
+	t.Setenv("GOPROXY", proxyWithAddedLibrary(t))
+	run(t, filepath.Join(root, "clone"), `echo 'package clone; import _ "example.com/added"' >added.go
+		go mod edit -require=example.com/added@v1.0.0
+		cd ../tagged; GONOSUMDB=example.com go mod tidy`)
+	t.Setenv("GOSUMDB", "sum.golang.org "+forbiddenServer(t))
+
+	release := mustExport(t, filepath.Join(root, "tagged"))
+
+	expect.Equal(t, "output", run(t, release.Dir, "go run ."), "1\n")
+}
+
+// proxyWithAddedLibrary returns the URL of a module proxy that has example.com/added at v1.0.0.
+func proxyWithAddedLibrary(t *testing.T) string {
+	t.Helper()
+	goMod := &fstest.MapFile{Data: []byte("module example.com/added\ngo 1.25.0\n")}
+	var archive bytes.Buffer
+	writer := zip.NewWriter(&archive)
+	for name, text := range map[string][]byte{"go.mod": goMod.Data, "added.go": []byte("package added\n")} {
+		file, err := writer.Create("example.com/added@v1.0.0/" + name)
+		expect.ErrorIs(t, name, err, nil)
+		_, err = file.Write(text)
+		expect.ErrorIs(t, name, err, nil)
+	}
+	expect.ErrorIs(t, "archive", writer.Close(), nil)
+
+	proxy := httptest.NewServer(http.FileServerFS(fstest.MapFS{
+		"example.com/added/@v/v1.0.0.mod": goMod,
+		"example.com/added/@v/v1.0.0.zip": {Data: archive.Bytes()},
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL
+}
+
+// forbiddenServer returns the URL of a server that fails the test if it gets a request.
+func forbiddenServer(t *testing.T) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("got a request for %s, want none", r.URL.Path)
+		http.NotFound(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
 }
