@@ -26,8 +26,10 @@ import (
 const (
 	// provisioner makes volumes that hold nothing. A StorageClass that names it has its claims bound.
 	provisioner = "wherry.dev/simulated"
-	// volumePeriod is how often claims and volumes are looked at without a reason. It is Kubernetes' own value.
-	volumePeriod = 15 * time.Second
+	// volumePeriod is how often claims and volumes are looked at without a reason. If somebody changes a
+	// new claim while it is being provisioned, the binder tries again only then. With Kubernetes' 15
+	// seconds, a test would take that claim for stuck.
+	volumePeriod = time.Second
 )
 
 // StorageClass returns the class of claims that name none.
