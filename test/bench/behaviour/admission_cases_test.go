@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
@@ -40,7 +41,7 @@ func admissionCases() []testCase {
 		{name: "through the server: an unknown field of an item that gets a name", run: unknownFieldInNamedItem},
 		{name: "through the server: an unknown field of an item that moves", run: unknownFieldInMovedItem,
 			why: "unknown fields stay with their list item"},
-		{name: "through the server: a review that is too deep", run: undecodableReview,
+		{name: "through the server: a review that is too large", run: undecodableReview,
 			why: "is denied, also under failurePolicy: Ignore"},
 		{name: "a deeply nested object", run: deeplyNestedObject,
 			why: "an object with more than 256 levels"},
@@ -151,14 +152,17 @@ func undecodableReview(t *testing.T, o *outcome) {
 		return admission.Denied("no")
 	})
 	pipelines := pipelinesWithWebhook(t, denyAll, registrationv1.Ignore)
-	// The object stays within the JSON decoder's 10,000 levels, but the review around it does not.
-	nested := strings.Repeat("[", 9995) + strings.Repeat("]", 9995)
-	deep := newPipeline(t, `{"paused":false,"retry":{"limit":1},"steps":[{"a":`+nested+`}]}`)
+	// The server writes each "<" as six bytes, so the review exceeds 7 MiB although the request is
+	// small enough. Create would escape them too, whereas a patch is sent as it is.
+	large := `{"apiVersion":"example.com/v1","kind":"Pipeline","metadata":{"name":"p"},` +
+		`"spec":{"paused":false,"retry":{"limit":1},"owner":"` + strings.Repeat("<", 1_300_000) + `"}}`
+	options := metav1.PatchOptions{FieldManager: "test", DryRun: []string{metav1.DryRunAll}}
 
-	_, err := pipelines.Create(t.Context(), deep, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+	_, err := pipelines.Patch(t.Context(), "p", types.ApplyPatchType, []byte(large), options)
 
 	denied := strings.Contains(fmt.Sprint(err), "denied the request")
 	o.expect(t, "denied", denied, perLibrary{upstream: false, wherry: true})
+	o.expect(t, "admitted", err == nil, perLibrary{upstream: true, wherry: false})
 }
 
 // deeplyNestedObject checks whether a defaulter accepts an object with 300 levels.
