@@ -20,8 +20,8 @@ func IsCustom(kind schema.GroupKind) bool {
 	return !IsBuiltIn(kind) && !slices.Contains(otherKubernetesGroups, kind.Group)
 }
 
-// IsDataStore reports whether kind is another project's database, queue or bucket, whose deletion
-// can destroy the data in it.
+// IsDataStore reports whether kind is another project's database, queue, bucket, disk or
+// encryption key, whose deletion can destroy data.
 func IsDataStore(kind schema.GroupKind) bool {
 	return slices.Contains(dataStores[kind.Group], kind.Kind)
 }
@@ -55,22 +55,49 @@ var dataStores = map[string][]string{
 	"objectbucket.io":      {"ObjectBucketClaim"},
 	"rabbitmq.com":         {"RabbitmqCluster", "Queue", "SuperStream", "Vhost"},
 
+	// Disks, their snapshots, and the storage behind them. A VirtualMachine owns the disks that it
+	// creates from its dataVolumeTemplates.
+	"cdi.kubevirt.io":              {"DataVolume"},
+	"ceph.rook.io":                 {"CephCluster", "CephBlockPool", "CephFilesystem", "CephObjectStore"},
+	"groupsnapshot.storage.k8s.io": {"VolumeGroupSnapshot"},
+	"kubevirt.io":                  {"VirtualMachine"},
+	"snapshot.storage.k8s.io":      {"VolumeSnapshot", "VolumeSnapshotContent"},
+
+	// Encryption keys, without which the data that they protect cannot be read.
+	"kms.aws.m.upbound.io":      {"Key"},
+	"kms.aws.upbound.io":        {"Key"},
+	"kms.cnrm.cloud.google.com": {"KMSCryptoKey", "KMSCryptoKeyVersion"},
+	"kms.services.k8s.aws":      {"Key"},
+
 	// The services of cloud providers.
-	"dbformysql.azure.com":          {"FlexibleServer", "FlexibleServersDatabase"},
-	"dbforpostgresql.azure.com":     {"FlexibleServer", "FlexibleServersDatabase"},
-	"dynamodb.aws.m.upbound.io":     {"Table"},
-	"dynamodb.aws.upbound.io":       {"Table"},
-	"dynamodb.services.k8s.aws":     {"Table"},
-	"rds.aws.m.upbound.io":          {"Instance", "Cluster"},
-	"rds.aws.upbound.io":            {"Instance", "Cluster"},
-	"rds.services.k8s.aws":          {"DBInstance", "DBCluster"},
-	"s3.aws.m.upbound.io":           {"Bucket"},
-	"s3.aws.upbound.io":             {"Bucket"},
-	"s3.services.k8s.aws":           {"Bucket"},
-	"sql.cnrm.cloud.google.com":     {"SQLInstance", "SQLDatabase"},
-	"sqs.aws.m.upbound.io":          {"Queue"},
-	"sqs.aws.upbound.io":            {"Queue"},
-	"sqs.services.k8s.aws":          {"Queue"},
-	"storage.azure.com":             {"StorageAccount"},
-	"storage.cnrm.cloud.google.com": {"StorageBucket"},
+	"atlas.generated.mongodb.com":    {"Cluster", "FlexCluster"},
+	"atlas.mongodb.com":              {"AtlasDeployment"},
+	"bigquery.cnrm.cloud.google.com": {"BigQueryDataset", "BigQueryTable"},
+	"dbformysql.azure.com":           {"FlexibleServer", "FlexibleServersDatabase"},
+	"dbforpostgresql.azure.com":      {"FlexibleServer", "FlexibleServersDatabase"},
+	"dynamodb.aws.m.upbound.io":      {"Table"},
+	"dynamodb.aws.upbound.io":        {"Table"},
+	"dynamodb.services.k8s.aws":      {"Table"},
+	"elasticache.aws.m.upbound.io":   {"Cluster", "ReplicationGroup", "ServerlessCache"},
+	"elasticache.aws.upbound.io":     {"Cluster", "ReplicationGroup", "ServerlessCache"},
+	"elasticache.services.k8s.aws":   {"CacheCluster", "ReplicationGroup", "ServerlessCache"},
+	"rds.aws.m.upbound.io":           {"Instance", "Cluster"},
+	"rds.aws.upbound.io":             {"Instance", "Cluster"},
+	"rds.services.k8s.aws":           {"DBInstance", "DBCluster"},
+	"s3.aws.m.upbound.io":            {"Bucket"},
+	"s3.aws.upbound.io":              {"Bucket"},
+	"s3.services.k8s.aws":            {"Bucket"},
+	"spanner.cnrm.cloud.google.com":  {"SpannerInstance", "SpannerDatabase"},
+	"sql.azure.com":                  {"Server", "ServersDatabase", "ManagedInstance", "ManagedInstancesDatabase"},
+	"sql.cnrm.cloud.google.com":      {"SQLInstance", "SQLDatabase"},
+	"sqs.aws.m.upbound.io":           {"Queue"},
+	"sqs.aws.upbound.io":             {"Queue"},
+	"sqs.services.k8s.aws":           {"Queue"},
+	"storage.azure.com":              {"StorageAccount", "StorageAccountsBlobServicesContainer", "StorageAccountsFileServicesShare"},
+	"storage.cnrm.cloud.google.com":  {"StorageBucket"},
+
+	// Azure's Cosmos DB.
+	"documentdb.azure.com": {
+		"DatabaseAccount", "SqlDatabase", "SqlDatabaseContainer", "MongodbDatabase", "MongodbDatabaseCollection", "MongoCluster",
+	},
 }
