@@ -1,0 +1,178 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"testing"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// A few kinds report their health in a field of their own. Each case below is a status of such a
+// kind, with one of these effects on the child's owner.
+const (
+	ownerIsReady = "the owner is ready"
+	ownerWorksOn = "the owner is not ready, but applies its later stages"
+	ownerWaits   = "the owner is not ready, and its later stages wait"
+)
+
+const (
+	crunchyKind       = "postgres-operator.crunchydata.com/v1beta1 PostgresCluster"
+	elasticsearchKind = "elasticsearch.k8s.elastic.co/v1 Elasticsearch"
+	rolloutKind       = "argoproj.io/v1alpha1 Rollout"
+	tenantKind        = "minio.min.io/v2 Tenant"
+	cnpgDatabaseKind  = "postgresql.cnpg.io/v1 Database"
+)
+
+func effectOnOwner(child client.Object) string {
+	switch {
+	case keep.Ready(child) == nil:
+		return ownerIsReady
+	case holdsBackAStage(child):
+		return ownerWaits
+	}
+	return ownerWorksOn
+}
+
+func checkEffects(t *testing.T, kind, spec string, effectByStatus map[string]string) {
+	t.Helper()
+	for status, want := range effectByStatus {
+		expect.Equal(t, kind+" with {"+status+"}", effectOnOwner(objectAtGeneration2(t, kind, spec, status)), want)
+	}
+}
+
+// A Rollout is Available while its old pods serve, and those still need their old ConfigMap.
+func TestRolloutHoldsBackPruningUntilItIsPromoted(t *testing.T) {
+	available := `observedGeneration: "2", ` + conditionsYAML("Available=True")
+	updating, promoted := available+", stableRS: old, currentPodHash: new", available+", stableRS: new, currentPodHash: new"
+	checkEffects(t, rolloutKind, "", map[string]string{
+		"phase: Healthy, " + promoted: ownerIsReady,
+		available:                     ownerIsReady,
+
+		"phase: Progressing, " + updating: ownerWaits,
+		"phase: Paused, " + updating:      ownerWaits,
+		"phase: Degraded, " + updating:    ownerWaits,
+		"phase: Paused, " + available:     ownerWaits,
+
+		"phase: Paused, " + promoted:      ownerWorksOn,
+		"phase: Progressing, " + promoted: ownerWorksOn,
+
+		"phase: Degraded, message: InvalidSpec, " + promoted:     ownerWaits,
+		"phase: Progressing, stableRS: new, currentPodHash: new": ownerWaits, // its first pods are starting
+		`phase: Healthy, observedGeneration: "1"`:                ownerWaits,
+	})
+}
+
+func TestHealthOfElasticsearch(t *testing.T) {
+	checkEffects(t, elasticsearchKind, "", map[string]string{
+		"phase: Ready, health: green":  ownerIsReady,
+		"phase: Ready, health: yellow": ownerIsReady,
+
+		"phase: Ready, health: red":     ownerWorksOn,
+		"phase: Ready, health: unknown": ownerWorksOn,
+
+		"phase: ApplyingChanges, health: green, " + conditionsYAML("ReconciliationComplete=False"): ownerWorksOn,
+
+		"phase: ApplyingChanges, health: unknown": ownerWaits,
+		"phase: ApplyingChanges":                  ownerWaits,
+	})
+}
+
+func TestHealthOfCrunchysCluster(t *testing.T) {
+	const threeInstances = "instances: [{name: a, replicas: 2}, {name: b}]"
+	const allUp = "instances: [{replicas: 2, readyReplicas: 2}, {replicas: 1, readyReplicas: 1}], "
+	backups := conditionsYAML("PGBackRestRepoHostReady=True")
+	checkEffects(t, crunchyKind, threeInstances, map[string]string{
+		allUp + backups: ownerIsReady,
+
+		allUp + conditionsYAML("PGBackRestRepoHostReady=False"):    ownerWorksOn,
+		"instances: [{replicas: 2, readyReplicas: 2}], " + backups: ownerWorksOn,
+
+		"instances: [{replicas: 2}, {replicas: 1}], " + backups: ownerWaits,
+		backups: ownerWaits,
+	})
+	checkEffects(t, crunchyKind, threeInstances+", shutdown: true", map[string]string{backups: ownerWorksOn})
+}
+
+func TestHealthOfZalandosCluster(t *testing.T) {
+	checkEffects(t, "acid.zalan.do/v1 postgresql", "", map[string]string{
+		"PostgresClusterStatus: Running":      ownerIsReady,
+		"PostgresClusterStatus: Updating":     ownerWorksOn,
+		"PostgresClusterStatus: UpdateFailed": ownerWorksOn,
+		"PostgresClusterStatus: SyncFailed":   ownerWorksOn,
+		"PostgresClusterStatus: Creating":     ownerWaits,
+		"PostgresClusterStatus: CreateFailed": ownerWaits,
+		`PostgresClusterStatus: ""`:           ownerWaits,
+	})
+}
+
+func TestHealthOfCloudNativePGsDatabase(t *testing.T) {
+	checkEffects(t, cnpgDatabaseKind, "", map[string]string{
+		"applied: true, observedGeneration: 2":   ownerIsReady,
+		"message: the cluster is only a replica": ownerWorksOn,
+		"applied: false":                         ownerWaits,
+		"applied: true, observedGeneration: 1":   ownerWaits,
+		"":                                       ownerWaits,
+	})
+}
+
+func TestHealthOfInnoDBCluster(t *testing.T) {
+	checkEffects(t, "mysql.oracle.com/v2 InnoDBCluster", "", map[string]string{
+		"cluster: {status: ONLINE}":           ownerIsReady,
+		"cluster: {status: ONLINE_PARTIAL}":   ownerWorksOn,
+		"cluster: {status: ONLINE_UNCERTAIN}": ownerWorksOn,
+		"cluster: {status: PENDING}":          ownerWaits,
+		"cluster: {status: NO_QUORUM}":        ownerWaits,
+		"kopf: {progress: {}}":                ownerWaits,
+	})
+}
+
+func TestHealthOfMinIOsTenant(t *testing.T) {
+	checkEffects(t, tenantKind, "", map[string]string{
+		"currentState: Initialized, healthStatus: green": ownerIsReady,
+
+		"currentState: Initialized, healthStatus: yellow":                     ownerWorksOn,
+		"currentState: Initialized":                                           ownerWorksOn,
+		"currentState: Pool Decommissioning Not Allowed, healthStatus: green": ownerWorksOn,
+
+		"currentState: Initialized, healthStatus: red": ownerWaits,
+		"currentState: Provisioning MinIO Statefulset": ownerWaits,
+	})
+}
+
+func TestKnownKindsNameTheirField(t *testing.T) {
+	for _, test := range []struct{ kind, status, wantCause string }{
+		{rolloutKind, "phase: Paused, message: CanaryPauseStep", "its phase is Paused: CanaryPauseStep"},
+		{elasticsearchKind, "phase: Ready, health: red", "its health is red"},
+		{cnpgDatabaseKind, "applied: false, message: no such role", "its field applied is false: no such role"},
+		{crunchyKind, "instances: [{replicas: 1}]", "none of its instances is ready"},
+		{tenantKind, "currentState: Restarting MinIO, healthStatus: green", "its currentState is Restarting MinIO"},
+	} {
+		expect.Equal(t, test.kind, readinessOf(objectAtGeneration2(t, test.kind, "", test.status)), notReady(test.wantCause))
+	}
+}
+
+// Another project's kind may have the same name and fields, with other meanings.
+func TestKnownKindsAreMatchedByGroup(t *testing.T) {
+	for kind, status := range map[string]string{
+		"PostgresCluster": "phase: Running, instances: [{name: a, role: primary}]",
+		"Elasticsearch":   "phase: Ready, health: good",
+		"Rollout":         "phase: Done, " + conditionsYAML("Available=True"),
+	} {
+		checkEffects(t, "example.com/v1 "+kind, "", map[string]string{status: ownerIsReady})
+	}
+
+	type PostgresCluster struct{ typedKind[phaseStatus] }
+	typed := &PostgresCluster{ResourceVersion: "1", Status: phaseStatus{Phase: "Running"}}
+	expect.Equal(t, "another project's Go type", effectOnOwner(typed), ownerIsReady)
+}
+
+func TestRulesOverrideTheHealthOfAKnownKind(t *testing.T) {
+	red := objectAtGeneration2(t, elasticsearchKind, "", "phase: Ready, health: red")
+
+	expect.Equal(t, "with ReadyWhen", effectOnOwner(keep.With(red, keep.ReadyWhen("status.phase=Ready"))), ownerIsReady)
+	expect.Equal(t, "with NoStatus", effectOnOwner(keep.With(red, keep.NoStatus)), ownerIsReady)
+}
