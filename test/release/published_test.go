@@ -105,7 +105,7 @@ func tagWithoutBinaries(t *testing.T, repo, version string) {
 }
 
 // gonew copies a module under another name.
-const gonew = "golang.org/x/tools/cmd/gonew@v0.47.0"
+const gonew = "golang.org/x/tools/cmd/gonew@v0.54.0"
 
 func (u *user) install(t *testing.T, query, version string) {
 	u.run(t, u.home, "go install -ldflags=-s "+root+"/cmd/wherry@"+query)

@@ -21,7 +21,7 @@ import (
 
 const (
 	// helmPackage is run with go run if there is no helm binary in PATH.
-	helmPackage = "helm.sh/helm/v4/cmd/helm@v4.2.4"
+	helmPackage = "helm.sh/helm/v4/cmd/helm@v4.3.3"
 
 	renderTimeout  = 5 * time.Minute
 	compileTimeout = time.Hour
