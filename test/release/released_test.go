@@ -7,8 +7,8 @@ package main
 
 import "testing"
 
-// lastRelease is release 0.24.0.
-const lastRelease = "92541ec7"
+// lastRelease is release 0.25.0.
+const lastRelease = "447caf67"
 
 // A project that the last release generated, from any template, must pass its own tests after the
 // steps in the changelog. docs/compatibility.md promises that.

@@ -133,7 +133,7 @@ var table = []group{
 const oldestMerged = "bce41788"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "92541ec7"
+const lastRelease = "447caf67"
 
 // slowest lists the packages to start first, so that none of them is left running alone at the end.
 // "." stands for the whole root module.
