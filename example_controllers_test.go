@@ -10,7 +10,6 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -49,7 +48,7 @@ func Example_finalizer() {
 		return client.IgnoreNotFound(client.RemoveFinalizer(ctx, c, apiReader, obj, name))
 	}
 
-	obj := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "photos"}}
+	obj := &corev1.ConfigMap{Namespace: "default", Name: "photos"}
 	key := client.ObjectKeyFromObject(obj)
 	fmt.Println(c.Create(ctx, obj), keepBucket(obj), len(buckets))
 	fmt.Println(c.Delete(ctx, obj), c.Get(ctx, key, obj), keepBucket(obj), len(buckets))
@@ -88,7 +87,7 @@ func watchSettings(ctx context.Context, mgr ctrl.Manager, r reconcile.Func) erro
 // A pod is reconciled again when the ConfigMap that it names appears.
 func Example_referencedObject() {
 	server, options := servertest.New(), ctrl.Options{Logger: logr.Discard()}
-	server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", Annotations: map[string]string{"example.com/settings": "colours"}}})
+	server.Put(&corev1.Pod{Namespace: "default", Name: "web", Annotations: map[string]string{"example.com/settings": "colours"}})
 	options.Metrics.BindAddress = "0"
 	mgr, err := ctrl.NewManager(server.Config(), options)
 	if err != nil {
@@ -97,7 +96,7 @@ func Example_referencedObject() {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()
 	err = watchSettings(ctx, mgr, func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "colours"}}
+		settings := &corev1.ConfigMap{Namespace: "default", Name: "colours"}
 		err := mgr.GetClient().Get(ctx, client.ObjectKeyFromObject(settings), settings)
 		if fmt.Println(req.Name, err); err == nil {
 			stop()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -33,7 +32,7 @@ func Example() {
 	mgr.GetCache().WaitForCacheSync(ctx)
 
 	c := mgr.GetClient()
-	settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"}}
+	settings := &corev1.ConfigMap{Namespace: "default", Name: "settings"}
 	if err := c.Create(ctx, settings); err != nil { // goes to the API server
 		panic(err)
 	}

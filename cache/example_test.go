@@ -37,7 +37,8 @@ func ExampleNew() {
 	}
 	// Reads fail until the cache is started.
 	err = c.Get(context.Background(), client.ObjectKey{Namespace: "team-a", Name: "settings"}, &corev1.ConfigMap{})
-	fmt.Println(errors.As(err, new(*cache.ErrCacheNotStarted)))
+	_, notStarted := errors.AsType[*cache.ErrCacheNotStarted](err)
+	fmt.Println(notStarted)
 	// Output: true
 }
 
@@ -76,7 +77,7 @@ func ExampleInformerGetOptions() {
 }
 
 func ExampleTransformStripManagedFields() {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web", ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubectl"}}}}
+	pod := &corev1.Pod{Name: "web", ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubectl"}}}
 	kept, err := cache.TransformStripManagedFields()(pod)
 	fmt.Println(kept.(*corev1.Pod).Name, len(kept.(*corev1.Pod).ManagedFields), err)
 	// Output: web 0 <nil>

@@ -20,8 +20,10 @@ import (
 // key returns an object with the kind and key of the examples' pod.
 func key() *metav1.PartialObjectMetadata {
 	return &metav1.PartialObjectMetadata{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
+		APIVersion: "v1",
+		Kind:       "Pod",
+		Namespace:  "default",
+		Name:       "web",
 	}
 }
 
@@ -99,7 +101,7 @@ func ExampleDeleteAllOfOptions() {
 }
 
 func deployment() *appsv1.Deployment {
-	return &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+	return &appsv1.Deployment{Namespace: "default", Name: "web"}
 }
 
 func ExampleSubResourceGetOptions() {
@@ -120,7 +122,7 @@ func ExampleSubResourceCreateOptions() {
 
 // Scale has its own kind, so it is sent as the body.
 func ExampleWithSubResourceBody() {
-	scale := &autoscalingv1.Scale{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}, Spec: autoscalingv1.ScaleSpec{Replicas: 5}}
+	scale := &autoscalingv1.Scale{Namespace: "default", Name: "web", Spec: autoscalingv1.ScaleSpec{Replicas: 5}}
 	must(newClient(client.Options{}).SubResource("scale").Update(ctx, deployment(), client.WithSubResourceBody(scale)))
 	// Output:
 	// PUT /apis/apps/v1/namespaces/default/deployments/web/scale {"kind":"Scale","apiVersion":"autoscaling/v1","metadata":{"name":"web","namespace":"default"},"spec":{"replicas":5},"status":{"replicas":0}}

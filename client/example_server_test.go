@@ -27,10 +27,10 @@ func newExampleServer() *servertest.Server {
 		switch r.SubResource {
 		case "scale":
 			return servertest.Reply(http.StatusOK, &autoscalingv1.Scale{
-				TypeMeta: metav1.TypeMeta{APIVersion: "autoscaling/v1", Kind: "Scale"}, Spec: autoscalingv1.ScaleSpec{Replicas: 3},
+				APIVersion: "autoscaling/v1", Kind: "Scale", Spec: autoscalingv1.ScaleSpec{Replicas: 3},
 			}), nil
 		case "eviction":
-			return servertest.Reply(http.StatusCreated, metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: "Success"}), nil
+			return servertest.Reply(http.StatusCreated, metav1.Status{APIVersion: "v1", Kind: "Status", Status: "Success"}), nil
 		}
 		return serve()
 	})
@@ -40,10 +40,12 @@ func newExampleServer() *servertest.Server {
 func newQuietServer() *servertest.Server {
 	server := servertest.New()
 	server.Put(&corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: "default", Name: "web", UID: "u1", Labels: map[string]string{"app": "web", "tier": "front"}, Finalizers: []string{"other/f"},
-		},
-		Spec: corev1.PodSpec{NodeName: "n1"},
+		Namespace:  "default",
+		Name:       "web",
+		UID:        "u1",
+		Labels:     map[string]string{"app": "web", "tier": "front"},
+		Finalizers: []string{"other/f"},
+		Spec:       corev1.PodSpec{NodeName: "n1"},
 	})
 	return server
 }

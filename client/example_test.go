@@ -58,7 +58,7 @@ func ExampleNew() {
 
 func ExampleOptions() {
 	c := newClient(client.Options{FieldOwner: "my-operator", FieldValidation: metav1.FieldValidationStrict, DryRun: new(true)})
-	must(c.Update(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}))
+	must(c.Update(ctx, &corev1.Pod{Namespace: "default", Name: "web"}))
 	// Output:
 	// PUT /api/v1/namespaces/default/pods/web?dryRun=All&fieldManager=my-operator&fieldValidation=Strict {"kind":"Pod","apiVersion":"v1","metadata":{"name":"web","namespace":"default"},"spec":{"containers":null},"status":{}}
 }

@@ -9,7 +9,6 @@ import (
 	"log"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -20,8 +19,9 @@ import (
 func ExampleNew() {
 	server := servertest.New() // stands in for an API server
 	server.Put(&corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"},
-		Data:       map[string]string{"greeting": "hello"},
+		Namespace: "default",
+		Name:      "settings",
+		Data:      map[string]string{"greeting": "hello"},
 	})
 
 	c, err := cluster.New(server.Config())

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller"
@@ -33,9 +32,9 @@ func ExampleByNamespace() {
 	}
 	err = c.Watch(source.Func(func(_ context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 		for n := range 201 {
-			q.Add(reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "busy", Name: fmt.Sprint(n)}})
+			q.Add(reconcile.Request{Namespace: "busy", Name: fmt.Sprint(n)})
 		}
-		q.Add(reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "quiet", Name: "web"}})
+		q.Add(reconcile.Request{Namespace: "quiet", Name: "web"})
 		return nil
 	}))
 	fmt.Println(err, c.Start(ctx))

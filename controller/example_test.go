@@ -11,9 +11,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 
@@ -44,7 +42,7 @@ func ExampleNewUnmanaged() {
 	}
 	// A source of events from outside the cluster.
 	events := make(chan event.GenericEvent, 1)
-	events <- event.GenericEvent{Object: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}}
+	events <- event.GenericEvent{Object: &corev1.Pod{Namespace: "default", Name: "web"}}
 	if err := c.Watch(source.Channel(events, &handler.EnqueueRequestForObject{})); err != nil {
 		fmt.Println(err)
 		return
@@ -92,7 +90,7 @@ func ExampleNew() {
 		fmt.Println(err)
 		return
 	}
-	if err := c.Watch(one(reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "default", Name: "web"}})); err != nil {
+	if err := c.Watch(one(reconcile.Request{Namespace: "default", Name: "web"})); err != nil {
 		fmt.Println(err)
 		return
 	}

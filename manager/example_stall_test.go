@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/builder"
@@ -21,7 +20,7 @@ import (
 
 func ExampleStallCheck() {
 	server := servertest.New()
-	server.Put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "web"}})
+	server.Put(&corev1.ConfigMap{Namespace: "a", Name: "web"})
 	mgr, err := manager.New(server.Config(), manager.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
 	if err != nil {
 		panic(err)

@@ -10,7 +10,6 @@ import (
 
 	"go.uber.org/goleak"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache/informertest"
@@ -38,7 +37,7 @@ func ExampleFakeInformers() {
 		fmt.Println(err)
 		return
 	}
-	byHand.Add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}})
+	byHand.Add(&corev1.Pod{Name: "p"})
 	// Output: added p
 }
 

@@ -23,7 +23,7 @@ import (
 // server is an API server that prints its requests.
 var server = func() *servertest.Server {
 	s := servertest.New()
-	s.Put(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}})
+	s.Put(&corev1.Node{Name: "n1"})
 	s.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
 		fmt.Println(r.Verb, r.Path)
 		return serve()
@@ -134,7 +134,7 @@ func ExampleIsNil() {
 }
 
 func ExampleZero() {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web"}}
+	pod := &corev1.Pod{Name: "web"}
 	apiutil.Zero(pod)
 	fmt.Printf("%q\n", pod.Name)
 	// Output: ""

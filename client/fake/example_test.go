@@ -27,7 +27,7 @@ import (
 )
 
 func configMap(name, value string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}, Data: map[string]string{"key": value}}
+	return &corev1.ConfigMap{Namespace: "default", Name: name, Data: map[string]string{"key": value}}
 }
 
 func ExampleNewClientBuilder() {
@@ -76,7 +76,7 @@ func ExampleClientBuilder_WithStatusSubresource() {
 func ExampleClientBuilder_WithServerBehaviour() {
 	ctx := context.Background()
 	c := fake.NewClientBuilder().WithServerBehaviour(fake.Identity, fake.Generations, fake.NoOpWrites).Build()
-	rs := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+	rs := &appsv1.ReplicaSet{Namespace: "default", Name: "web"}
 	if err := c.Create(ctx, rs); err != nil {
 		fmt.Println(err)
 		return
@@ -169,7 +169,7 @@ func ExampleClientBuilder_WithScheme() {
 	ctx := context.Background()
 	c := fake.NewClientBuilder().WithScheme(s).Build()
 	fmt.Println(c.Create(ctx, configMap("a", "1")))
-	err := c.Create(ctx, &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}})
+	err := c.Create(ctx, &appsv1.ReplicaSet{Namespace: "default", Name: "web"})
 	fmt.Println(runtime.IsNotRegisteredError(err))
 	// Output:
 	// <nil>

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
@@ -32,8 +31,9 @@ func (r *Greeter) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 
 func TestReconcileAddsAGreeting(t *testing.T) {
 	cm := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "hello"},
-		Data:       map[string]string{"name": "world"},
+		Namespace: "default",
+		Name:      "hello",
+		Data:      map[string]string{"name": "world"},
 	}
 	c := fake.NewClientBuilder().WithObjects(cm).Build()
 	key := client.ObjectKeyFromObject(cm)

@@ -26,7 +26,7 @@ func must(err error) {
 }
 
 func configMap(name string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
+	return &corev1.ConfigMap{Namespace: "default", Name: name}
 }
 
 func ExampleNew() {
@@ -79,7 +79,7 @@ func ExampleResources() {
 	server.Uninstall("widgets") // one of the default resources
 	c, err := client.New(server.Config(), client.Options{})
 	must(err)
-	widget := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "example.com/v1", Kind: "Widget"}}
+	widget := &metav1.PartialObjectMetadata{APIVersion: "example.com/v1", Kind: "Widget"}
 	err = c.Get(ctx, client.ObjectKey{Namespace: "default", Name: "w"}, widget)
 	fmt.Println(len(servertest.Resources()), err != nil, apierrors.IsNotFound(err))
 	// Output: 10 true false

@@ -33,7 +33,7 @@ func watchChannel(mgr ctrl.Manager, r reconcile.Reconciler) (chan<- event.Generi
 }
 
 func notify(ctx context.Context, changes chan<- event.GenericEvent, namespace, name string) error {
-	obj := &appsv1.Deployment{ObjectMeta: ctrl.ObjectMeta{Namespace: namespace, Name: name}}
+	obj := &appsv1.Deployment{Namespace: namespace, Name: name}
 	select {
 	case changes <- event.GenericEvent{Object: obj}:
 		return nil

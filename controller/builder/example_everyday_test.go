@@ -21,7 +21,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/workqueue"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -53,7 +52,7 @@ func (j *journal) read() []string {
 }
 
 func deployment(name string) *appsv1.Deployment {
-	return &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
+	return &appsv1.Deployment{Namespace: "default", Name: name}
 }
 
 // operate runs a manager with the controller that setUp adds, until the test ends.
@@ -204,8 +203,8 @@ func TestGuideEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, obj := servertest.New(), deployment("web")
 		fullVolumes := []*corev1.PersistentVolumeClaim{
-			{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"}},
-			{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "logs"}},
+			{Namespace: "default", Name: "data"},
+			{Namespace: "default", Name: "logs"},
 		}
 
 		mgr := operate(t, server, silent, func(mgr ctrl.Manager) error {

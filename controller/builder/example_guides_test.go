@@ -44,8 +44,8 @@ func (r *labeller) SetupWithManager(mgr ctrl.Manager) error {
 // A controller that reads a second object, with TrackReads.
 func Example_labeller() {
 	server, options := servertest.New(), ctrl.Options{}
-	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "blue", Name: "settings"}}
-	server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "blue", Labels: map[string]string{"team": "shop"}}})
+	cm := &corev1.ConfigMap{Namespace: "blue", Name: "settings"}
+	server.Put(&corev1.Namespace{Name: "blue", Labels: map[string]string{"team": "shop"}})
 	server.Put(cm.DeepCopy())
 	options.Metrics.BindAddress = "0"
 	mgr, err := ctrl.NewManager(server.Config(), options)
@@ -72,8 +72,8 @@ func Example_labeller() {
 func Example_tenants() {
 	server, options := servertest.New(), ctrl.Options{}
 	for name, managed := range map[string]string{"blue": "no", "green": "yes"} {
-		server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"managed": managed}}})
-		server.Put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "settings"}})
+		server.Put(&corev1.Namespace{Name: name, Labels: map[string]string{"managed": managed}})
+		server.Put(&corev1.ConfigMap{Namespace: name, Name: "settings"})
 	}
 	options.Metrics.BindAddress = "0"
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)

@@ -21,14 +21,14 @@ import (
 // The cluster has no CustomResourceDefinition of Monitor.
 func ExampleControllerManagedBy_optional() {
 	server := servertest.New()
-	server.Put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "web"}})
+	server.Put(&corev1.ConfigMap{Namespace: "a", Name: "web"})
 	mgr, err := manager.New(server.Config(), manager.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
 	if err != nil {
 		panic(err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	monitor := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "monitoring.example.com/v1", Kind: "Monitor"}}
+	monitor := &metav1.PartialObjectMetadata{APIVersion: "monitoring.example.com/v1", Kind: "Monitor"}
 	r := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 		if err := mgr.GetClient().Get(ctx, req.NamespacedName, monitor.DeepCopy()); meta.IsNoMatchError(err) {
 			fmt.Println(req, "runs without a monitor")

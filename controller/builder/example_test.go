@@ -78,11 +78,11 @@ func ExampleControllerManagedBy() {
 		return
 	}
 	controls := true
-	addObject(informers, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "skipped"}})
-	addObject(informers, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "mine", Labels: map[string]string{"managed": "yes"}}})
-	addObject(informers, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "p", OwnerReferences: []metav1.OwnerReference{
+	addObject(informers, &corev1.ConfigMap{Namespace: "default", Name: "skipped"})
+	addObject(informers, &corev1.ConfigMap{Namespace: "default", Name: "mine", Labels: map[string]string{"managed": "yes"}})
+	addObject(informers, &corev1.Pod{Namespace: "default", Name: "p", OwnerReferences: []metav1.OwnerReference{
 		{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", Controller: &controls},
-	}}})
+	}})
 	fmt.Println(mgr.Start(ctx))
 	// Output:
 	// map[mine:true owner:true]
@@ -108,7 +108,7 @@ func ExampleTypedControllerManagedBy() {
 		return
 	}
 	for _, name := range []string{"a", "b"} {
-		addObject(informers, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}, Spec: corev1.PodSpec{NodeName: "node-1"}})
+		addObject(informers, &corev1.Pod{Namespace: "default", Name: name, Spec: corev1.PodSpec{NodeName: "node-1"}})
 	}
 	fmt.Println(mgr.Start(ctx))
 	// Output:

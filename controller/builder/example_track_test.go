@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -22,9 +21,9 @@ import (
 // A Pod is reconciled again when the labels of its Node change, because the reconciler has read that Node.
 func ExampleTypedBuilder_TrackReads() {
 	api := servertest.New()
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "one", Labels: map[string]string{"zone": "a"}}}
+	node := &corev1.Node{Name: "one", Labels: map[string]string{"zone": "a"}}
 	api.Put(node)
-	api.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}, Spec: corev1.PodSpec{NodeName: "one"}})
+	api.Put(&corev1.Pod{Namespace: "default", Name: "web", Spec: corev1.PodSpec{NodeName: "one"}})
 	mgr, err := manager.New(api.Config(), manager.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
 	if err != nil {
 		panic(err)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/controller/controllertest"
@@ -18,7 +17,7 @@ func ExampleNewFakeInformer() {
 	_, err := informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
 		AddFunc: func(obj any) { fmt.Println("added", obj.(*corev1.Pod).Name) },
 	})
-	informer.Add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}})
+	informer.Add(&corev1.Pod{Namespace: "default", Name: "web"})
 	fmt.Println(informer.HasSynced(), err)
 	// Output:
 	// added web

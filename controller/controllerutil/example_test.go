@@ -9,7 +9,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client/fake"
@@ -22,7 +21,7 @@ func ExampleCreateOrUpdate() {
 	c := fake.NewClientBuilder().WithScheme(scheme).Build()
 
 	for range 2 {
-		m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"}}
+		m := &corev1.ConfigMap{Namespace: "default", Name: "settings"}
 		result, err := controllerutil.CreateOrUpdate(context.Background(), c, m, func() error {
 			m.Data = map[string]string{"color": "blue"}
 			return nil
@@ -38,9 +37,9 @@ func ExampleSetControllerReference() {
 	scheme := runtime.NewScheme()
 	_ = appsv1.AddToScheme(scheme)
 
-	web := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "1"}}
-	api := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "api", UID: "2"}}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web-1"}}
+	web := &appsv1.ReplicaSet{Namespace: "default", Name: "web", UID: "1"}
+	api := &appsv1.ReplicaSet{Namespace: "default", Name: "api", UID: "2"}
+	pod := &corev1.Pod{Namespace: "default", Name: "web-1"}
 
 	fmt.Println(controllerutil.SetControllerReference(web, pod, scheme))
 	fmt.Println(controllerutil.SetControllerReference(api, pod, scheme))
@@ -53,7 +52,7 @@ func ExampleSetControllerReference() {
 func ExampleCreateOrPatch() {
 	scheme := runtime.NewScheme()
 	_ = appsv1.AddToScheme(scheme)
-	web := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+	web := &appsv1.ReplicaSet{Namespace: "default", Name: "web"}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(web).WithStatusSubresource(web).Build()
 
 	for range 2 {
@@ -70,7 +69,7 @@ func ExampleCreateOrPatch() {
 }
 
 func settings() *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"}}
+	return &corev1.ConfigMap{Namespace: "default", Name: "settings"}
 }
 
 // The object is changed in memory only. Write it with the client.
@@ -101,7 +100,7 @@ func ExampleContainsFinalizer() {
 func owners() (*runtime.Scheme, *appsv1.ReplicaSet, *corev1.ConfigMap) {
 	scheme := runtime.NewScheme()
 	_ = appsv1.AddToScheme(scheme)
-	return scheme, &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "1"}}, settings()
+	return scheme, &appsv1.ReplicaSet{Namespace: "default", Name: "web", UID: "1"}, settings()
 }
 
 // An object can have several owners. It is deleted after the last of them.

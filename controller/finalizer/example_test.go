@@ -27,7 +27,7 @@ func ExampleNewFinalizers() {
 	if err := all.Register("example.com/clean-up", cleanUp{}); err != nil {
 		fmt.Println(err)
 	}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web"}}
+	pod := &corev1.Pod{Name: "web"}
 	result, err := all.Finalize(context.Background(), pod)
 	fmt.Println(pod.Finalizers, result.Updated, err)
 

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client"
@@ -25,12 +24,12 @@ import (
 func ExampleEnqueueRequestsFromMapFunc() {
 	// An annotation of the ConfigMap contains the name of the object that uses it.
 	h := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, obj client.Object) []reconcile.Request {
-		return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetAnnotations()["used-by"]}}}
+		return []reconcile.Request{{Namespace: obj.GetNamespace(), Name: obj.GetAnnotations()["used-by"]}}
 	})
 	q := priorityqueue.New[reconcile.Request]("")
 	defer q.ShutDown()
 
-	before := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings", Annotations: map[string]string{"used-by": "one"}}}
+	before := &corev1.ConfigMap{Namespace: "default", Name: "settings", Annotations: map[string]string{"used-by": "one"}}
 	after := before.DeepCopy()
 	after.ResourceVersion, after.Annotations = "2", map[string]string{"used-by": "two"}
 	h.Update(context.Background(), event.UpdateEvent{ObjectOld: before, ObjectNew: after}, q)
@@ -58,10 +57,10 @@ func schemeAndMapper() (*runtime.Scheme, meta.RESTMapper) {
 // ownedPod returns a Pod with two owners. The first one is its controller.
 func ownedPod() *corev1.Pod {
 	controls := true
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web-1", OwnerReferences: []metav1.OwnerReference{
+	return &corev1.Pod{Namespace: "default", Name: "web-1", OwnerReferences: []metav1.OwnerReference{
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: &controls},
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "other"},
-	}}}
+	}}
 }
 
 // printQueued prints the keys that a handler adds for a new object, and their
@@ -101,7 +100,7 @@ func ExampleOnlyControllerOwner() {
 
 func ExampleTypedEnqueueRequestsFromMapFunc() {
 	h := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, pod *corev1.Pod) []reconcile.Request {
-		return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: pod.Spec.NodeName}}}
+		return []reconcile.Request{{Name: pod.Spec.NodeName}}
 	})
 	printQueued(h, &corev1.Pod{Spec: corev1.PodSpec{NodeName: "node-1"}}, false)
 	// Output: /node-1 0

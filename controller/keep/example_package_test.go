@@ -59,7 +59,7 @@ func (r exportReconciler) Reconcile(
 }
 
 func (r exportReconciler) sync(ctx context.Context, export *Export) (reconcile.Result, error) {
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: export.Namespace, Name: export.Name}}
+	job := &batchv1.Job{Namespace: export.Namespace, Name: export.Name}
 	job.Spec.Template.Spec = corev1.PodSpec{
 		RestartPolicy: corev1.RestartPolicyNever,
 		Containers:    []corev1.Container{{Name: "export", Image: "exporter:1"}},
@@ -85,7 +85,7 @@ func Example() {
 	utilruntime.Must(batchv1.AddToScheme(scheme))
 
 	// An operator would use the manager's client, and a controller would call Reconcile.
-	export := &Export{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orders"}}
+	export := &Export{Namespace: "default", Name: "orders"}
 	c := fake.NewClientBuilder().
 		WithScheme(scheme).
 		WithObjects(export).

@@ -10,7 +10,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -86,7 +85,7 @@ func ExampleChildren_Delete() {
 		done, err := keep.Finalizer(ctx, c, site, "example.com/children", func() error { return children.Delete(ctx, c, site) })
 		check(err)
 		if !done {
-			check(children.Apply(ctx, c, site, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "proxy", Name: "blog"}}))
+			check(children.Apply(ctx, c, site, &corev1.ConfigMap{Namespace: "proxy", Name: "blog"}))
 		}
 		var routes corev1.ConfigMapList
 		check(c.List(ctx, &routes, client.InNamespace("proxy")))

@@ -18,7 +18,7 @@ func ExampleAnd() {
 	inDefault := predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetNamespace() == "default" })
 	p := predicate.And(inDefault, predicate.GenerationChangedPredicate{})
 
-	before := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", Generation: 1}}
+	before := &corev1.Pod{Namespace: "default", Name: "web", Generation: 1}
 	after := before.DeepCopy()
 	fmt.Println("status changed:", p.Update(event.UpdateEvent{ObjectOld: before, ObjectNew: after}))
 	after.Generation = 2
@@ -29,7 +29,7 @@ func ExampleAnd() {
 }
 
 func podOf(namespace string, labels map[string]string) client.Object {
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web", Labels: labels}}
+	return &corev1.Pod{Namespace: namespace, Name: "web", Labels: labels}
 }
 
 // The same function filters all kinds of events. For an update, it gets the new object.

@@ -9,9 +9,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/controller/reconcile"
@@ -24,7 +22,7 @@ func ExampleFunc() {
 		}
 		return reconcile.Result{}, nil
 	})
-	_, err := r.Reconcile(context.Background(), reconcile.Request{NamespacedName: types.NamespacedName{Name: "n"}})
+	_, err := r.Reconcile(context.Background(), reconcile.Request{Name: "n"})
 	fmt.Println(err, errors.Is(err, reconcile.TerminalError(nil)))
 	// Output: terminal error: nothing to do here true
 }
@@ -48,10 +46,10 @@ func (greeter) Reconcile(_ context.Context, m *corev1.ConfigMap) (reconcile.Resu
 func ExampleAsReconciler() {
 	scheme := runtime.NewScheme()
 	_ = corev1.AddToScheme(scheme)
-	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "there"}}).Build()
+	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&corev1.ConfigMap{Namespace: "default", Name: "there"}).Build()
 	r := reconcile.AsReconciler(c, greeter{})
 	for _, name := range []string{"there", "gone"} {
-		fmt.Println(r.Reconcile(context.Background(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "default", Name: name}}))
+		fmt.Println(r.Reconcile(context.Background(), reconcile.Request{Namespace: "default", Name: name}))
 	}
 	// Output:
 	// hello there

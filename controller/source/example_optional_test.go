@@ -25,7 +25,7 @@ func ExampleOptionalKind() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	monitor := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "monitoring.example.com/v1", Kind: "Monitor"}}
+	monitor := &metav1.PartialObjectMetadata{APIVersion: "monitoring.example.com/v1", Kind: "Monitor"}
 	src := source.OptionalKind(c, monitor, &handler.TypedEnqueueRequestForObject[*metav1.PartialObjectMetadata]{})
 	fmt.Println(src.Start(ctx, priorityqueue.New[reconcile.Request]("")), src.WaitForSync(ctx))
 	// Output: <nil> <nil>

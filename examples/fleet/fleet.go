@@ -203,7 +203,7 @@ func (f *fleet) add(ctx context.Context, name string, kubeconfig []byte) error {
 // watch adds the objects of a cluster to the controller's queue until ctx ends.
 func (f *fleet) watch(ctx context.Context, name string, c cluster.Cluster) error {
 	of := func(namespace string) []request {
-		return []request{{name, ctrl.Request{NamespacedName: client.ObjectKey{Name: namespace}}}}
+		return []request{{name, ctrl.Request{Name: namespace}}}
 	}
 	namespaces := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, ns *corev1.Namespace) []request { return of(ns.Name) })
 	infos := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, cm *corev1.ConfigMap) []request { return of(cm.Namespace) })

@@ -18,7 +18,6 @@ import (
 	"github.com/go-logr/logr"
 	"go.uber.org/goleak"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -68,14 +67,14 @@ func (w *world) addServer(name string) *servertest.Server {
 }
 
 func (w *world) addNamespace(server, name string) {
-	w.servers[server].Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
+	w.servers[server].Put(&corev1.Namespace{Name: name})
 }
 
 // wantInfo checks what a namespace says of its cluster after a while, "" for nothing.
 func (w *world) wantInfo(server, namespace, want string) {
 	w.Helper()
 	time.Sleep(2 * pollInterval)
-	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: infoName}}
+	cm := &corev1.ConfigMap{Namespace: namespace, Name: infoName}
 	w.servers[server].Load(cm)
 	if got := cm.Data["name"]; got != want {
 		w.Errorf("namespace %s on server %s says its cluster is %q, want %q", namespace, server, got, want)
@@ -124,7 +123,7 @@ func TestConfigMapOfOthersStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t, folder, map[string]*servertest.Server{}}
 		w.addServer("a").Put(&corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "kube-public", Name: infoName}, Data: map[string]string{"name": "theirs"},
+			Namespace: "kube-public", Name: infoName, Data: map[string]string{"name": "theirs"},
 		})
 		w.addNamespace("a", "kube-public")
 		w.write("berlin", "a")

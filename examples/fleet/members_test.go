@@ -19,7 +19,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
@@ -130,10 +129,10 @@ func TestClustersStayWhileFilesCannotBeUsed(t *testing.T) {
 func TestFormerLeaderCannotWriteToAMember(t *testing.T) {
 	withLeader(t, func(l *leader) {
 		c := l.fleet.client("berlin")
-		l.must(c.Create(l.term, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "early"}}))
+		l.must(c.Create(l.term, &corev1.Namespace{Name: "early"}))
 
 		l.stop()
-		err := c.Create(l.term, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "late"}})
+		err := c.Create(l.term, &corev1.Namespace{Name: "late"})
 
 		if err == nil || l.berlin.Count("POST namespaces") != 1 {
 			l.Errorf("the write was sent; error: %v", err)
@@ -153,9 +152,7 @@ func TestOnlyTheInfoIsCachedAndItsRepairIsRetried(t *testing.T) {
 		info := l.berlin.Object("configmaps", "default", infoName)
 		delete(info.Object, "data")
 		l.berlin.Put(info)
-		l.berlin.Put(&corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "other"},
-		})
+		l.berlin.Put(&corev1.ConfigMap{Namespace: "default", Name: "other"})
 		synctest.Wait()
 
 		// Once berlin accepts requests again, a retry repairs the ConfigMap.
@@ -174,13 +171,11 @@ func TestOnlyTheInfoIsCachedAndItsRepairIsRetried(t *testing.T) {
 func TestNothingIsWrittenForWhatHasLeft(t *testing.T) {
 	withLeader(t, func(l *leader) {
 		// A namespace that is being deleted gets no ConfigMap.
-		l.berlin.Put(&corev1.Namespace{
-			ObjectMeta: metav1.ObjectMeta{Name: "leaving", DeletionTimestamp: new(metav1.Now())},
-		})
+		l.berlin.Put(&corev1.Namespace{Name: "leaving", DeletionTimestamp: new(metav1.Now())})
 		l.wantInfo("a", "leaving", "")
 
 		// A request is not an error if its namespace is gone, or its whole cluster.
-		missingNamespace := ctrl.Request{NamespacedName: client.ObjectKey{Name: "gone"}}
+		missingNamespace := ctrl.Request{Name: "gone"}
 		for _, cluster := range []string{"berlin", "gone"} {
 			req := request{cluster, missingNamespace}
 			_, err := (&clusterInfo{l.fleet}).Reconcile(l.Context(), req)

@@ -32,7 +32,7 @@ func (r *clusterInfo) Reconcile(ctx context.Context, req request) (ctrl.Result, 
 	if err := c.Get(ctx, req.NamespacedName, &ns); err != nil || ns.DeletionTimestamp != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	info := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: infoName}}
+	info := &corev1.ConfigMap{Namespace: ns.Name, Name: infoName}
 	_, err := ctrl.CreateOrUpdate(ctx, c, info, func() error {
 		isRestored := metav1.GetControllerOf(info) == nil && metav1.HasAnnotation(info.ObjectMeta, infoAnnotation)
 		if info.ResourceVersion != "" && !isRestored && !metav1.IsControlledBy(info, &ns) {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/fault"
@@ -15,7 +14,7 @@ import (
 
 // TestFaults wants the right greeting in the end, whatever fails on the way.
 func TestFaults(t *testing.T) {
-	hello := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "hello"}, Data: map[string]string{"name": "world"}}
+	hello := &corev1.ConfigMap{Namespace: "default", Name: "hello", Data: map[string]string{"name": "world"}}
 	fault.Explore(t, &envtest.Environment{}, fault.Scenario{
 		Setup: setup,
 		Steps: []fault.Step{

@@ -9,7 +9,6 @@ import (
 
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
@@ -29,7 +28,7 @@ func TestGreeting(t *testing.T) {
 	go func() { stopped <- mgr.Start(t.Context()) }()
 	t.Cleanup(func() { g.Expect(<-stopped).To(gomega.Succeed()) })
 
-	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "hello"}, Data: map[string]string{"name": "world"}}
+	cm := &corev1.ConfigMap{Namespace: "default", Name: "hello", Data: map[string]string{"name": "world"}}
 	g.Expect(mgr.GetClient().Create(t.Context(), cm)).To(gomega.Succeed())
 	g.Eventually(komega.New(mgr.GetClient()).Object(cm), time.Minute).Should(gomega.HaveField("Data", gomega.HaveKeyWithValue("greeting", "Hello, world!")))
 }

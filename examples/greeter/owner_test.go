@@ -8,7 +8,6 @@ import (
 
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -63,7 +62,7 @@ func TestOwnership(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, ctx := gomega.NewWithT(t), t.Context()
-			cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
+			cm := &corev1.ConfigMap{Namespace: "default", Name: name}
 			key := client.ObjectKeyFromObject(cm)
 			g.Expect(c.Create(ctx, cm)).To(gomega.Succeed())
 

@@ -62,7 +62,9 @@ func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Re
 func service(site *v1alpha1.Site) *corev1.Service {
 	labels := map[string]string{"site": site.Name}
 	return &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name, Labels: labels},
+		Namespace: site.Namespace,
+		Name:      site.Name,
+		Labels:    labels,
 		Spec: corev1.ServiceSpec{
 			Selector: map[string]string{"site": site.Name},
 			Ports: []corev1.ServicePort{
@@ -75,13 +77,14 @@ func service(site *v1alpha1.Site) *corev1.Service {
 func deployment(site *v1alpha1.Site) *appsv1.Deployment {
 	labels := map[string]string{"site": site.Name}
 	return &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name},
+		Namespace: site.Namespace,
+		Name:      site.Name,
 		Spec: appsv1.DeploymentSpec{
 			Replicas: site.Spec.Replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"site": site.Name}},
 			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: labels},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{container(site, "web")}},
+				Labels: labels,
+				Spec:   corev1.PodSpec{Containers: []corev1.Container{container(site, "web")}},
 			},
 		},
 	}

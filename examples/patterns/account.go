@@ -173,8 +173,9 @@ func (r *AccountReconciler) sync(ctx context.Context, obj *api.Account) error {
 // learns it. The Secret is Disposable, because the administrator can always set a new password.
 func (r *AccountReconciler) applyPassword(ctx context.Context, obj *api.Account) (string, error) {
 	secret := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name + "-account"},
-		Data:       map[string][]byte{"password": []byte(rand.Text())},
+		Namespace: obj.Namespace,
+		Name:      obj.Name + "-account",
+		Data:      map[string][]byte{"password": []byte(rand.Text())},
 	}
 	children := keep.Children{
 		FieldOwner: "account-controller",

@@ -34,8 +34,8 @@ func brokerStatefulSet(broker *api.Broker, members int32) *appsv1.StatefulSet {
 			PodManagementPolicy: appsv1.OrderedReadyPodManagement,
 
 			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: brokerSelector(broker)},
-				Spec:       brokerPodSpec(broker),
+				Labels: brokerSelector(broker),
+				Spec:   brokerPodSpec(broker),
 			},
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{claimTemplate(broker)},
 		},
@@ -50,7 +50,8 @@ func claimTemplate(broker *api.Broker) corev1.PersistentVolumeClaim {
 		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
 	}
 	return corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Name: "data", Annotations: annotations},
+		Name:        "data",
+		Annotations: annotations,
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes:      []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			StorageClassName: broker.Spec.StorageClass,
@@ -127,7 +128,7 @@ func brokerPodSpec(broker *api.Broker) corev1.PodSpec {
 	return corev1.PodSpec{
 		Containers: []corev1.Container{brokerContainer(broker)},
 		Volumes: []corev1.Volume{
-			{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: config}},
+			{Name: "config", ConfigMap: config},
 		},
 		TopologySpreadConstraints:    []corev1.TopologySpreadConstraint{oneForEachNode},
 		AutomountServiceAccountToken: new(false),
@@ -158,7 +159,7 @@ func brokerContainer(broker *api.Broker) corev1.Container {
 			{Name: "data", MountPath: "/data"},
 			{Name: "config", MountPath: "/etc/broker"},
 		},
-		ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{HTTPGet: isReady}},
+		ReadinessProbe: &corev1.Probe{HTTPGet: isReady},
 		Resources: corev1.ResourceRequirements{
 			Limits: corev1.ResourceList{
 				corev1.ResourceCPU:    resource.MustParse("500m"),

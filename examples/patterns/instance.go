@@ -81,14 +81,16 @@ func (r *InstanceReconciler) sync(ctx context.Context, obj *api.Instance) (ctrl.
 
 func instancePassword(obj *api.Instance) *corev1.Secret {
 	return &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name + "-password"},
-		Data:       map[string][]byte{"password": []byte(rand.Text())},
+		Namespace: obj.Namespace,
+		Name:      obj.Name + "-password",
+		Data:      map[string][]byte{"password": []byte(rand.Text())},
 	}
 }
 
 func instancePVC(obj *api.Instance) *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name + "-data"},
+		Namespace: obj.Namespace,
+		Name:      obj.Name + "-data",
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			Resources: corev1.VolumeResourceRequirements{
@@ -100,7 +102,8 @@ func instancePVC(obj *api.Instance) *corev1.PersistentVolumeClaim {
 
 func instanceService(obj *api.Instance) *corev1.Service {
 	return &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
+		Namespace: obj.Namespace,
+		Name:      obj.Name,
 		Spec: corev1.ServiceSpec{
 			Selector: instanceSelector(obj),
 			Ports:    []corev1.ServicePort{{Port: 5432}},
@@ -115,15 +118,16 @@ func instanceStatefulSet(obj *api.Instance) *appsv1.StatefulSet {
 	}
 
 	return &appsv1.StatefulSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
+		Namespace: obj.Namespace,
+		Name:      obj.Name,
 		Spec: appsv1.StatefulSetSpec{
 			Replicas:            &replicas,
 			ServiceName:         obj.Name,
 			Selector:            &metav1.LabelSelector{MatchLabels: instanceSelector(obj)},
 			PodManagementPolicy: appsv1.ParallelPodManagement, // replaces a broken pod too
 			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: instanceSelector(obj)},
-				Spec:       instancePodSpec(obj),
+				Labels: instanceSelector(obj),
+				Spec:   instancePodSpec(obj),
 			},
 		},
 	}
@@ -157,7 +161,7 @@ func instancePodSpec(obj *api.Instance) corev1.PodSpec {
 	return corev1.PodSpec{
 		Containers: []corev1.Container{container},
 		Volumes: []corev1.Volume{
-			{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}},
+			{Name: "data", PersistentVolumeClaim: claim},
 		},
 		AutomountServiceAccountToken: new(false),
 	}

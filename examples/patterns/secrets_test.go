@@ -9,22 +9,22 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
 func TestSecretsAreCopiedPastATakenNameAndOutlastAFailedList(t *testing.T) {
 	secret := func(name string, labels map[string]string) *corev1.Secret {
 		return &corev1.Secret{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name, Labels: labels},
-			Type:       "example.com/token",
+			Namespace: "a",
+			Name:      name,
+			Labels:    labels,
+			Type:      "example.com/token",
 		}
 	}
 	namespace := func(name string) *corev1.Namespace {
-		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		return &corev1.Namespace{Name: name}
 	}
 
 	// The originals are in the namespace "a". In "b", a user's Secret has taken the name "1".
@@ -38,7 +38,7 @@ func TestSecretsAreCopiedPastATakenNameAndOutlastAFailedList(t *testing.T) {
 		elsewhere(&corev1.Secret{ObjectMeta: named("1")}),
 	)
 	copyTo := func(name string) error {
-		req := ctrl.Request{NamespacedName: client.ObjectKey{Name: name}}
+		req := ctrl.Request{Name: name}
 		_, err := (&SecretCopier{Client: w, From: "a"}).Reconcile(t.Context(), req)
 		return err
 	}

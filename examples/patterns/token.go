@@ -74,9 +74,7 @@ func (r *TokenReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 func (r *TokenReconciler) sync(ctx context.Context, token *api.Token) (ctrl.Result, error) {
 	now := r.Clock.Now()
 	lifetime := time.Duration(token.Spec.Hours) * time.Hour
-	secret := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: token.Namespace, Name: token.Name},
-	}
+	secret := &corev1.Secret{Namespace: token.Namespace, Name: token.Name}
 
 	_, err := ctrl.CreateOrUpdate(ctx, r.Client, secret, func() error {
 		if secret.ResourceVersion != "" && !belongsTo(secret, token) {

@@ -38,7 +38,7 @@ var (
 	atNoon      = clocktesting.NewFakePassiveClock(noon)
 
 	// request names the object that most tests reconcile.
-	request = ctrl.Request{NamespacedName: client.ObjectKey{Namespace: "a", Name: "web"}}
+	request = ctrl.Request{Namespace: "a", Name: "web"}
 )
 
 type objects = []client.Object

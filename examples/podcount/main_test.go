@@ -30,17 +30,18 @@ func TestLabelFollowsThePods(t *testing.T) {
 		labels := map[string]string{"app": "web"}
 		server := servertest.New(servertest.Resource{Name: "replicasets", Kind: kind})
 		rs := server.Put(&appsv1.ReplicaSet{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
-			Spec:       appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
+			Namespace: "default",
+			Name:      "web",
+			Spec:      appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
 		})
 
 		putPod := func(name string, owners ...metav1.OwnerReference) {
-			server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{
+			server.Put(&corev1.Pod{
 				Namespace:       "default",
 				Name:            name,
 				Labels:          labels,
 				OwnerReferences: owners,
-			}})
+			})
 		}
 		wantCount := func(want string) {
 			t.Helper()
@@ -108,12 +109,10 @@ func TestOnlyANewCountIsWrittenAndErrorsAreReturned(t *testing.T) {
 			kind := appsv1.SchemeGroupVersion.WithKind("ReplicaSet")
 			server := servertest.New(servertest.Resource{Name: "replicasets", Kind: kind})
 			rs := server.Put(&appsv1.ReplicaSet{
-				ObjectMeta: metav1.ObjectMeta{
-					Namespace: "default",
-					Name:      "web",
-					Labels:    map[string]string{"pod-count": c.label},
-				},
-				Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{}},
+				Namespace: "default",
+				Name:      "web",
+				Labels:    map[string]string{"pod-count": c.label},
+				Spec:      appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{}},
 			})
 
 			server.Intercept(func(

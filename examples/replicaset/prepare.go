@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -56,8 +57,8 @@ func adviseIfUnreachable(host string, err error) error {
 		return err // the server has responded
 	}
 
-	var network interface{ Timeout() bool } // the errors of net and net/url have this method
-	if errors.As(err, &network) || errors.Is(err, context.DeadlineExceeded) {
+	// The errors of net and net/url are net.Errors, and so is context.DeadlineExceeded.
+	if _, ok := errors.AsType[net.Error](err); ok {
 		return fmt.Errorf("API server %s is not reachable: "+
 			"start it, or select another with --kubeconfig or KUBECONFIG: %w", host, err)
 	}

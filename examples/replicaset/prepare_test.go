@@ -155,11 +155,11 @@ func TestAdviceFollowsTheStatusOfTheSample(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// A pod without an owner already has the sample's labels, so the controller adopts it.
 		server, sample := newServer(), sampleSet()
-		server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{
+		server.Put(&corev1.Pod{
 			Namespace: "default",
 			Name:      "orphan",
 			Labels:    sample.Spec.Template.Labels,
-		}})
+		})
 
 		text := printed(t, configFor(t, server))
 		if text != "" || server.Count("POST replicasets") > 0 {

@@ -37,8 +37,9 @@ func serverWithPods(t *testing.T) (*servertest.Server, client.Client) {
 		"good": corev1.PodRunning,
 	} {
 		server.Put(&corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name},
-			Status:     corev1.PodStatus{Phase: phase},
+			Namespace: "a",
+			Name:      name,
+			Status:    corev1.PodStatus{Phase: phase},
 		})
 	}
 
@@ -85,7 +86,7 @@ func TestOnlyFailedPodsAreLogged(t *testing.T) {
 		server.Refuse("pods", readErr)
 		logged := false
 		logger := funcr.New(func(_, _ string) { logged = true }, funcr.Options{})
-		req := reconcile.Request{NamespacedName: client.ObjectKey{Namespace: "a", Name: name}}
+		req := reconcile.Request{Namespace: "a", Name: name}
 
 		_, err := failureLogger{c}.Reconcile(log.IntoContext(t.Context(), logger), req)
 

@@ -29,7 +29,7 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 		return ctrl.Result{}, nil
 	}
 
-	backup := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: req.Namespace, Name: req.Name}}
+	backup := &corev1.Secret{Namespace: req.Namespace, Name: req.Name}
 	_, err := controllerutil.CreateOrUpdate(ctx, r.Client, backup, func() error {
 		backup.Data = map[string][]byte{"config": []byte(source.Data["config"])}
 		return ctrl.SetControllerReference(&source, backup, r.Scheme())
@@ -48,8 +48,9 @@ func testFaults(t *testing.T) {
 	}
 
 	source := &corev1.ConfigMap{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: "default", Name: "settings"},
-		Data:       map[string]string{"config": "first"},
+		Namespace: "default",
+		Name:      "settings",
+		Data:      map[string]string{"config": "first"},
 	}
 
 	// Without this step, a reconciler that does nothing would pass.

@@ -51,7 +51,7 @@ func (noLatest) ValidateDelete(context.Context, *corev1.Pod) (admission.Warnings
 }
 
 func createPod() admission.Request {
-	req := admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{UID: "1", Operation: admissionv1.Create}}
+	req := admission.Request{UID: "1", Operation: admissionv1.Create}
 	req.Object.Raw = []byte(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"app:latest","resources":{}}]},"status":{}}`)
 	return req
 }

@@ -8,9 +8,7 @@ import (
 	"fmt"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
@@ -38,11 +36,11 @@ func ExampleWebhooks() {
 		Client: c, Address: "127.0.0.1:9443", CABundle: certificate.CABundle,
 		Server: webhook.NewServer(webhook.Options{Port: -1}), // usually mgr.GetWebhookServer()
 		Configurations: []client.Object{&admissionregistrationv1.ValidatingWebhookConfiguration{
-			ObjectMeta: metav1.ObjectMeta{Name: "greeter"},
+			Name: "greeter",
 			Webhooks: []admissionregistrationv1.ValidatingWebhook{{
 				Name: "configmaps.greeter.example.com",
 				ClientConfig: admissionregistrationv1.WebhookClientConfig{
-					Service: &admissionregistrationv1.ServiceReference{Namespace: "greeter", Name: "webhooks", Path: ptr.To("/validate--v1-configmap")},
+					Service: &admissionregistrationv1.ServiceReference{Namespace: "greeter", Name: "webhooks", Path: new("/validate--v1-configmap")},
 				},
 			}},
 		}},

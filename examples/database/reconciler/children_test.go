@@ -17,7 +17,6 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/diff"
 	"sigs.k8s.io/yaml"
@@ -30,7 +29,8 @@ import (
 // shop returns a Database that asks for every kind of child, including the autoscaler.
 func shop() *Database {
 	return &Database{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "shop"},
+		Namespace: "a",
+		Name:      "shop",
 		Spec: Spec{
 			Image:        "shop:1",
 			Storage:      resource.MustParse("1Gi"),

@@ -6,7 +6,6 @@ package reconciler
 import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // podLabels returns the pod labels for one part of a Database. Add any extra labels here.
@@ -52,7 +51,7 @@ func podTemplate(db *Database, part string, container corev1.Container) corev1.P
 	}
 
 	return corev1.PodTemplateSpec{
-		ObjectMeta: metav1.ObjectMeta{Labels: podLabels(db, part)},
+		Labels: podLabels(db, part),
 		Spec: corev1.PodSpec{
 			Containers: []corev1.Container{container},
 			SecurityContext: &corev1.PodSecurityContext{

@@ -42,9 +42,7 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 }
 
 func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
-	routes := &corev1.ConfigMap{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, Name: "routes"},
-	}
+	routes := &corev1.ConfigMap{Namespace: site.Namespace, Name: "routes"}
 
 	cleanUp := func() error {
 		removeKey := fmt.Appendf(nil, `{"data":{%q:null}}`, site.Name)

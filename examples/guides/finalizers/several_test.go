@@ -61,7 +61,7 @@ func TestSeveralFinalizers(t *testing.T) {
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
 	}
-	site := &v1alpha1.Site{ObjectMeta: ctrl.ObjectMeta{Namespace: "default", Name: "blog"}}
+	site := &v1alpha1.Site{Namespace: "default", Name: "blog"}
 	key := client.ObjectKeyFromObject(site)
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(site).Build()
 

@@ -48,7 +48,8 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	}
 
 	config := &corev1.ConfigMap{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-config"},
+		Namespace: site.Namespace,
+		Name:      site.Name + "-config",
 		Data: map[string]string{
 			"user":  string(secret.Data["user"]),
 			"pages": strconv.Itoa(len(pages.Items)),

@@ -7,7 +7,6 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -35,22 +34,22 @@ func Configurations(namespace, service string) []client.Object {
 			Name:                    "default.pods.replicaset.example.com",
 			ClientConfig:            reach(mutatePath),
 			Rules:                   onPods(admissionregistrationv1.Create),
-			FailurePolicy:           ptr.To(admissionregistrationv1.Ignore),
+			FailurePolicy:           new(admissionregistrationv1.Ignore),
 			NamespaceSelector:       notOfTheSystem(),
 			MatchConditions:         ofReplicaSets(),
-			SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
-			TimeoutSeconds:          ptr.To[int32](timeoutSeconds),
+			SideEffects:             new(admissionregistrationv1.SideEffectClassNone),
+			TimeoutSeconds:          new(int32(timeoutSeconds)),
 			AdmissionReviewVersions: []string{"v1"},
 		}}},
 		&admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: meta, Webhooks: []admissionregistrationv1.ValidatingWebhook{{
 			Name:                    "validate.pods.replicaset.example.com",
 			ClientConfig:            reach(validatePath),
 			Rules:                   onPods(admissionregistrationv1.Create, admissionregistrationv1.Update),
-			FailurePolicy:           ptr.To(admissionregistrationv1.Ignore),
+			FailurePolicy:           new(admissionregistrationv1.Ignore),
 			NamespaceSelector:       notOfTheSystem(),
 			MatchConditions:         ofReplicaSets(),
-			SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
-			TimeoutSeconds:          ptr.To[int32](timeoutSeconds),
+			SideEffects:             new(admissionregistrationv1.SideEffectClassNone),
+			TimeoutSeconds:          new(int32(timeoutSeconds)),
 			AdmissionReviewVersions: []string{"v1"},
 		}}},
 	}

@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
@@ -24,11 +23,11 @@ import (
 // pod returns a pod of the ReplicaSet web with some changes.
 func pod(changes ...func(*corev1.Pod)) *corev1.Pod {
 	p := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: "default", Name: "web-1", Labels: map[string]string{"app": "web"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", UID: "u", Controller: ptr.To(true)}},
-		},
-		Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyAlways, Containers: []corev1.Container{{Name: "main"}, {Name: "side"}}},
+		Namespace:       "default",
+		Name:            "web-1",
+		Labels:          map[string]string{"app": "web"},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", UID: "u", Controller: new(true)}},
+		Spec:            corev1.PodSpec{RestartPolicy: corev1.RestartPolicyAlways, Containers: []corev1.Container{{Name: "main"}, {Name: "side"}}},
 	}
 	for _, change := range changes {
 		change(p)
@@ -51,8 +50,10 @@ func onceOnly(p *corev1.Pod)    { p.Spec.RestartPolicy = corev1.RestartPolicyNev
 func webhook(t *testing.T) *podwebhook.Pod {
 	t.Helper()
 	return &podwebhook.Pod{Reader: fake.NewClientBuilder().WithObjects(&appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "u"},
-		Spec:       appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}},
+		Namespace: "default",
+		Name:      "web",
+		UID:       "u",
+		Spec:      appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}},
 	}).Build()}
 }
 
@@ -96,11 +97,11 @@ func TestValidateCreate(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, warnings, err)
 			continue
 		}
-		var status apierrors.APIStatus
 		if err == nil {
 			continue
 		}
-		if !errors.As(err, &status) || !apierrors.IsInvalid(err) || len(status.Status().Details.Causes) != len(c.fields) {
+		status, ok := errors.AsType[*apierrors.StatusError](err)
+		if !ok || !apierrors.IsInvalid(err) || len(status.Status().Details.Causes) != len(c.fields) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}

@@ -29,7 +29,7 @@ import (
 // pod(name) is a pod with its labels. Further arguments, such as owned, change those objects.
 
 var (
-	web            = ctrl.Request{NamespacedName: client.ObjectKey{Namespace: "a", Name: "web"}}
+	web            = ctrl.Request{Namespace: "a", Name: "web"}
 	errUnavailable = apierrors.NewServiceUnavailable("try again later")
 )
 

@@ -22,7 +22,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -82,10 +81,13 @@ func newTestCluster(t *testing.T, objs ...client.Object) *testCluster {
 func set(replicas int32, change ...func(*appsv1.ReplicaSet)) *appsv1.ReplicaSet {
 	labels := map[string]string{"app": "web"}
 	rs := &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "web", UID: "web-uid", Generation: 4},
+		Namespace:  "a",
+		Name:       "web",
+		UID:        "web-uid",
+		Generation: 4,
 		Spec: appsv1.ReplicaSetSpec{
-			Replicas: ptr.To(replicas), Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}},
+			Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
+			Template: corev1.PodTemplateSpec{Labels: labels},
 		},
 	}
 	for _, c := range change {
@@ -95,7 +97,7 @@ func set(replicas int32, change ...func(*appsv1.ReplicaSet)) *appsv1.ReplicaSet 
 }
 
 func pod(name string, change ...func(*corev1.Pod)) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name, UID: types.UID(name), Labels: map[string]string{"app": "web"}}}
+	p := &corev1.Pod{Namespace: "a", Name: name, UID: types.UID(name), Labels: map[string]string{"app": "web"}}
 	for _, c := range change {
 		c(p)
 	}
@@ -104,7 +106,7 @@ func pod(name string, change ...func(*corev1.Pod)) *corev1.Pod {
 
 func ownedBy(uid string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
-		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: strings.TrimSuffix(uid, "-uid"), UID: types.UID(uid), Controller: ptr.To(true)}}
+		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: strings.TrimSuffix(uid, "-uid"), UID: types.UID(uid), Controller: new(true)}}
 	}
 }
 
@@ -130,7 +132,7 @@ func readyFor(d time.Duration) func(*corev1.Pod) {
 // run reconciles once and returns the names of the pods that web controls afterwards, without those that are being deleted.
 func (tc *testCluster) run() (mine []string, result ctrl.Result, err error) {
 	tc.Helper()
-	result, err = tc.Reconcile(tc.Context(), ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "a", Name: "web"}})
+	result, err = tc.Reconcile(tc.Context(), ctrl.Request{Namespace: "a", Name: "web"})
 	var list corev1.PodList
 	if err := tc.Client.List(tc.Context(), &list); err != nil {
 		tc.Fatal(err)
@@ -232,7 +234,7 @@ func TestScale(t *testing.T) {
 	if err := tc.Client.Get(t.Context(), client.ObjectKey{Namespace: "a", Name: "web"}, &rs); err != nil {
 		t.Fatal(err)
 	}
-	rs.Spec.Replicas = ptr.To[int32](2)
+	rs.Spec.Replicas = new(int32(2))
 	if err := tc.Client.Update(t.Context(), &rs); err != nil {
 		t.Fatal(err)
 	}
@@ -357,7 +359,7 @@ func TestRank(t *testing.T) {
 	sidecar := func(n int32) func(*corev1.Pod) {
 		return func(p *corev1.Pod) {
 			running(p)
-			p.Spec.InitContainers = []corev1.Container{{Name: "s", RestartPolicy: ptr.To(corev1.ContainerRestartPolicyAlways)}}
+			p.Spec.InitContainers = []corev1.Container{{Name: "s", RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}}
 			p.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "s", RestartCount: n}}
 		}
 	}
@@ -440,7 +442,7 @@ func TestRelatedPodsNeedAnOwner(t *testing.T) {
 
 // TestRelatedPods checks that pods of other ReplicaSets of the same Deployment are counted.
 func TestRelatedPods(t *testing.T) {
-	deployment := []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "Deployment", Name: "d", UID: "d-uid", Controller: ptr.To(true)}}
+	deployment := []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "Deployment", Name: "d", UID: "d-uid", Controller: new(true)}}
 	mine := set(1, func(rs *appsv1.ReplicaSet) { rs.OwnerReferences = deployment })
 	other := set(1, func(rs *appsv1.ReplicaSet) { rs.Name, rs.UID, rs.OwnerReferences = "old", "old-uid", deployment })
 	at := func(node string) func(*corev1.Pod) {
@@ -478,7 +480,7 @@ func TestAdopters(t *testing.T) {
 }
 
 func TestRequireReadYourWrites(t *testing.T) {
-	off := ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{EnableReadYourWritesConsistency: ptr.To(false)}}}
+	off := ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{EnableReadYourWritesConsistency: new(false)}}}
 	on := ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{}}}
 	if RequireReadYourWrites(off) == nil || RequireReadYourWrites(on) != nil || RequireReadYourWrites(ctrl.Options{}) != nil {
 		t.Error("it accepts or refuses the wrong options")

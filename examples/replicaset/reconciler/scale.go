@@ -117,14 +117,12 @@ func each(n int, do func(int) error) error {
 func (r *ReplicaSet) create(ctx context.Context, rs *appsv1.ReplicaSet) (*corev1.Pod, error) {
 	template := rs.Spec.Template.DeepCopy()
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			GenerateName: rs.Name + "-",
-			Namespace:    rs.Namespace,
-			Labels:       template.Labels,
-			Annotations:  template.Annotations,
-			Finalizers:   template.Finalizers,
-		},
-		Spec: template.Spec,
+		GenerateName: rs.Name + "-",
+		Namespace:    rs.Namespace,
+		Labels:       template.Labels,
+		Annotations:  template.Annotations,
+		Finalizers:   template.Finalizers,
+		Spec:         template.Spec,
 	}
 	if err := controllerutil.SetControllerReference(rs, pod, r.Scheme); err != nil {
 		return nil, err

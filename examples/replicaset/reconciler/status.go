@@ -85,8 +85,8 @@ func failureCondition(conditions []appsv1.ReplicaSetCondition, failure error, no
 		}
 		kept = append(kept, conditions[i])
 	}
-	var f *failed
-	if !errors.As(failure, &f) {
+	f, ok := errors.AsType[*failed](failure)
+	if !ok {
 		return kept
 	}
 	if had != nil { // keep the first failure until there is none

@@ -38,10 +38,8 @@ func TestOtherControllerNeedsAHeldLeaseOrAStatusWrite(t *testing.T) {
 	lease := func(holder string, renewed *metav1.MicroTime) func(*servertest.Server) {
 		return func(s *servertest.Server) {
 			s.Put(&coordinationv1.Lease{
-				ObjectMeta: metav1.ObjectMeta{
-					Namespace: "kube-system",
-					Name:      "kube-controller-manager",
-				},
+				Namespace: "kube-system",
+				Name:      "kube-controller-manager",
 				Spec: coordinationv1.LeaseSpec{
 					HolderIdentity:       &holder,
 					RenewTime:            renewed,

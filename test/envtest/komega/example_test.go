@@ -9,7 +9,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/wherry-dev/wherry/client/fake"
@@ -17,7 +16,7 @@ import (
 )
 
 func settings() *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"}}
+	return &corev1.ConfigMap{Namespace: "default", Name: "settings"}
 }
 
 // failures prints gomega's message instead of failing the test.

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/guides/v1alpha1"
@@ -18,8 +17,9 @@ import (
 // Wrong: each call creates one more ConfigMap.
 func createSettings(ctx context.Context, c client.Client, site *v1alpha1.Site) error {
 	return c.Create(ctx, &corev1.ConfigMap{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, GenerateName: site.Name + "-"},
-		Data:       map[string]string{"image": site.Spec.Image},
+		Namespace:    site.Namespace,
+		GenerateName: site.Name + "-",
+		Data:         map[string]string{"image": site.Spec.Image},
 	})
 }
 
@@ -31,7 +31,8 @@ func applySettings(ctx context.Context, c client.Client, site *v1alpha1.Site) er
 	}
 
 	return children.Apply(ctx, c, site, &corev1.ConfigMap{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-settings"},
-		Data:       map[string]string{"image": site.Spec.Image},
+		Namespace: site.Namespace,
+		Name:      site.Name + "-settings",
+		Data:      map[string]string{"image": site.Spec.Image},
 	})
 }

@@ -15,8 +15,9 @@ import (
 // Password builds a Secret with a new random password.
 func Password(db *Database) *corev1.Secret {
 	return &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: db.Namespace, Name: secretName(db)},
-		Data:       map[string][]byte{"password": []byte(rand.Text())},
+		Namespace: db.Namespace,
+		Name:      secretName(db),
+		Data:      map[string][]byte{"password": []byte(rand.Text())},
 	}
 }
 
@@ -24,7 +25,7 @@ func secretName(db *Database) string { return cmp.Or(db.Spec.ExistingSecret, db.
 
 // Server builds a StatefulSet with one pod, which refers to password by its name.
 func Server(db *Database, password *corev1.Secret) *appsv1.StatefulSet {
-	secretRef := &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: password.Name}}
+	secretRef := &corev1.SecretEnvSource{Name: password.Name}
 	container := corev1.Container{
 		Name:         "server",
 		Image:        "example.com/database:" + db.Spec.Version,
@@ -33,7 +34,8 @@ func Server(db *Database, password *corev1.Secret) *appsv1.StatefulSet {
 	}
 	claim := corev1.PersistentVolumeClaim{
 		// Many operators set a label like this, even though claim templates are immutable.
-		ObjectMeta: metav1.ObjectMeta{Name: "data", Labels: map[string]string{"version": db.Spec.Version}},
+		Name:   "data",
+		Labels: map[string]string{"version": db.Spec.Version},
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{"storage": db.Spec.Storage}},
@@ -41,14 +43,15 @@ func Server(db *Database, password *corev1.Secret) *appsv1.StatefulSet {
 	}
 
 	return &appsv1.StatefulSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: db.Namespace, Name: db.Name},
+		Namespace: db.Namespace,
+		Name:      db.Name,
 		Spec: appsv1.StatefulSetSpec{
 			Replicas:        new(int32(1)),
 			MinReadySeconds: db.Spec.MinReadySeconds,
 			Selector:        &metav1.LabelSelector{MatchLabels: map[string]string{"app": db.Name}},
 			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": db.Name}},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{container}},
+				Labels: map[string]string{"app": db.Name},
+				Spec:   corev1.PodSpec{Containers: []corev1.Container{container}},
 			},
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{claim},
 		},

@@ -10,7 +10,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
-	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 
 	"example.com/wiki/api/v1alpha1"
@@ -106,7 +105,7 @@ func TestWikiBackups(t *testing.T) {
 	})
 
 	run("namespace", func(s *wikiScenario) {
-		must(s.T, operator.Delete(s.Context(), &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{Name: s.namespace}}))
+		must(s.T, operator.Delete(s.Context(), &corev1.Namespace{Name: s.namespace}))
 		operator.WaitUntilGone(s.T, s.obj)
 	})
 }

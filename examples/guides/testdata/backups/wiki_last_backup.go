@@ -96,7 +96,8 @@ func wikiBackupJob(obj *v1alpha1.Wiki) *batchv1.Job {
 	pod.RestartPolicy, pod.InitContainers = corev1.RestartPolicyNever, nil
 	pod.Containers = []corev1.Container{wikiContainer(obj, "backup", "your-backup-command", "/data")}
 	return &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name + "-backup"},
-		Spec:       batchv1.JobSpec{Template: corev1.PodTemplateSpec{Spec: pod}},
+		Namespace: obj.Namespace,
+		Name:      obj.Name + "-backup",
+		Spec:      batchv1.JobSpec{Template: corev1.PodTemplateSpec{Spec: pod}},
 	}
 }

@@ -36,7 +36,8 @@ func wikiNightlyBackup(obj *v1alpha1.Wiki) *batchv1.CronJob {
 	}}
 
 	return &batchv1.CronJob{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
+		Namespace: obj.Namespace,
+		Name:      obj.Name,
 		Spec: batchv1.CronJobSpec{
 			Schedule:          "0 3 * * *",
 			Suspend:           new(obj.Spec.Suspend),

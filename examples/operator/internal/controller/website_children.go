@@ -23,37 +23,37 @@ import (
 // their values in the cluster. If you stop setting a field here, it is removed there.
 func desiredDeployment(obj *v1alpha1.Website, secret *corev1.Secret) *appsv1.Deployment {
 	container := webServer(obj.Spec.HTML)
-	podMeta := metav1.ObjectMeta{Labels: podLabels(obj)}
 
+	var podAnnotations map[string]string
 	if obj.Spec.SecretName != "" {
-		source := &corev1.SecretEnvSource{
-			LocalObjectReference: corev1.LocalObjectReference{Name: secret.Name},
-		}
+		source := &corev1.SecretEnvSource{Name: secret.Name}
 		container.EnvFrom = []corev1.EnvFromSource{{SecretRef: source}}
 
 		// Pods read their environment only when they start. With this hash in their template,
 		// the Deployment replaces them whenever the Secret changes. The UID is a salt: without
 		// it, anyone who can read the Deployment could check guessed passwords against the hash.
 		hash := sha256.Sum256(fmt.Appendf(nil, "%q %q", secret.UID, secret.Data))
-		podMeta.Annotations = map[string]string{
+		podAnnotations = map[string]string{
 			"web.example.com/secret-hash": fmt.Sprintf("%x", hash),
 		}
 	}
 
 	return &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
+		Namespace: obj.Namespace,
+		Name:      obj.Name,
 		Spec: appsv1.DeploymentSpec{
 			Replicas: obj.Spec.Replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: selectorLabels(obj)},
 			Template: corev1.PodTemplateSpec{
-				ObjectMeta: podMeta,
+				Labels:      podLabels(obj),
+				Annotations: podAnnotations,
 				Spec: corev1.PodSpec{
 					Containers: []corev1.Container{container},
 
 					// The container's root file system is read-only, so the page needs a volume.
 					Volumes: []corev1.Volume{{
-						Name:         "page",
-						VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+						Name:     "page",
+						EmptyDir: &corev1.EmptyDirVolumeSource{},
 					}},
 
 					// The pods never call the Kubernetes API, so they need no credentials.
@@ -82,9 +82,7 @@ func webServer(html string) corev1.Container {
 
 		// The Service sends requests to a pod only while this probe succeeds.
 		ReadinessProbe: &corev1.Probe{
-			ProbeHandler: corev1.ProbeHandler{
-				HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(8080)},
-			},
+			HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(8080)},
 		},
 
 		// A namespace with a quota on CPU or memory rejects pods that do not set these.
@@ -118,7 +116,8 @@ func webServer(html string) corev1.Container {
 // desiredService returns the Service that makes the pods of obj reachable on port 80.
 func desiredService(obj *v1alpha1.Website) *corev1.Service {
 	return &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
+		Namespace: obj.Namespace,
+		Name:      obj.Name,
 		Spec: corev1.ServiceSpec{
 			Selector: selectorLabels(obj),
 			Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},

@@ -41,9 +41,7 @@ func TestWebsiteController(t *testing.T) {
 	operator.WaitForReason(t, obj, "SecretMissing")
 
 	// Once the Secret exists, the object becomes ready.
-	secret := &corev1.Secret{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: "settings"},
-	}
+	secret := &corev1.Secret{Namespace: obj.Namespace, Name: "settings"}
 	must(t, operator.Create(t.Context(), secret))
 	operator.WaitForCondition(t, obj, "Ready")
 
@@ -117,9 +115,7 @@ func TestFaults(t *testing.T) {
 	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard)))
 
 	sample := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
-	secret := &corev1.Secret{
-		ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"},
-	}
+	secret := &corev1.Secret{Namespace: sample.Namespace, Name: "settings"}
 
 	// The default scheme already has the built-in kinds.
 	scheme := apiutil.DefaultScheme()

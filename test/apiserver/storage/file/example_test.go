@@ -9,7 +9,6 @@ import (
 	"os"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -27,8 +26,9 @@ func Example() {
 
 	const key = "/configmaps/default/greeting"
 	greeting := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "greeting"},
-		Data:       map[string]string{"text": "hello"},
+		Namespace: "default",
+		Name:      "greeting",
+		Data:      map[string]string{"text": "hello"},
 	}
 	store, configMaps := openConfigMaps(dir)
 	panicOn(configMaps.Create(ctx, key, greeting, nil, 0))
