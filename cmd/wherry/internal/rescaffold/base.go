@@ -45,7 +45,9 @@ func CheckCommand(command origin.Origin) error {
 
 var (
 	errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control")
-	errTooOld = errors.New("the project was created before Wherry 0.17.0, so its scaffold cannot be merged")
+	errTooOld = errors.New("the project was created before Wherry 0.17.0, so its scaffold cannot be merged.\n" +
+		"Keep your Deployment's selector, which is immutable. If you take the check for stray arguments in cmd/main.go, " +
+		"write a flag such as --leader-elect true as --leader-elect=true in your installations")
 )
 
 // byHand is the way across for a project that has no usable base.
