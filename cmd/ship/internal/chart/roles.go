@@ -12,8 +12,8 @@ import (
 )
 
 // mentionsWatchFlag reports whether any Go file in the project contains the name of the
-// --watch-namespaces flag. Older projects do not define the flag, and their operator would fail to
-// start if the chart passed it.
+// --watch-namespaces flag. If the user has removed the flag, the operator would fail to start when
+// the chart passed it.
 func mentionsWatchFlag(project fs.FS) (found bool) {
 	// Read errors are ignored, because an unreadable file is not compiled into the operator either.
 	_ = fs.WalkDir(project, ".", func(path string, entry fs.DirEntry, err error) error {

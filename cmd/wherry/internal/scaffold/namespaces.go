@@ -25,7 +25,7 @@ import (
 var validNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 // watchFlag defines the --watch-namespaces flag. New projects already have this code in
-// cmd/main.go, and addWatchFlag inserts it into older ones.
+// cmd/main.go, and addWatchFlag puts it back if the user has removed it.
 var watchFlag = gosource.Snippet{
 	Imports: map[string]string{"strings": "strings", "cache": origin.Root + "/cache"},
 	Code: `flags.Func("watch-namespaces", "The namespaces to work in, separated by commas. Default: all.", func(names string) error {

@@ -104,9 +104,8 @@ func ServeWebhooks(p *project.Project, v project.Values) (advice string, err err
 	}
 
 	templates := []string{"webhook_manifests", "serving"}
-	v.HasCARole = p.HasCARole()
 	// The role may be left over from a webhook that the user has removed.
-	if v.HasCARole && !p.Files.Has("config/rbac/webhook_ca_binding.yaml") {
+	if !p.Files.Has("config/rbac/webhook_ca_binding.yaml") {
 		templates = append(templates, "ca_role")
 	}
 	err = project.Render(p, v, templates...)

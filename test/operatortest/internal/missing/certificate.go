@@ -55,9 +55,9 @@ func (p *Project) certificateMarkers(request Permission, install Install) (entri
 	}
 
 	// Decide which role the markers name. Use CARole only if the project already binds it or mentions
-	// it in its cert-manager overlay, and otherwise use the manager's role. Overlays from earlier
-	// releases do not handle CARole, so it would add a ClusterRole to an installation that is meant to
-	// have only Roles.
+	// it in its cert-manager overlay, and otherwise use the manager's role. The overlays of a
+	// migrated project do not handle CARole, so it would add a ClusterRole to an installation that is
+	// meant to have only Roles.
 	role := ""
 	if install.BindsCARole || bytes.Contains(p.text("config/cert-manager/[kK]ustomization*"), []byte(CARole)) {
 		role = CARole

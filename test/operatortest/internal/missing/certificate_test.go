@@ -49,7 +49,7 @@ func TestMarkersForTheCertificate(t *testing.T) {
 			forbidden: getWebhooks, certManagerOverlay: CARole,
 			want: []string{getAndUpdateSecret, createSecret, editCAInCARole, caRoleBinding},
 		},
-		"older project without a CA role": {
+		"project without a CA role": {
 			forbidden: getWebhooks,
 			want:      []string{getAndUpdateSecret, createSecret, editCAInManagerRole},
 		},
