@@ -8,9 +8,9 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/kubejson"
 )
 
 // The client skips a write if the cached object shows that it would change nothing. This file
@@ -55,7 +55,7 @@ func hidesEmptyField(w *Write, obj metav1.Object) bool {
 		var fieldSet struct {
 			Metadata map[string]struct{} `json:"f:metadata"`
 		}
-		if entry.FieldsV1 == nil || utiljson.Unmarshal(entry.FieldsV1.GetRawBytes(), &fieldSet) != nil {
+		if entry.FieldsV1 == nil || kubejson.Unmarshal(entry.FieldsV1.GetRawBytes(), &fieldSet) != nil {
 			return true // an unreadable entry could list anything
 		}
 		for field := range fieldSet.Metadata {
