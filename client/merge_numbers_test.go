@@ -6,32 +6,30 @@ package client
 import (
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// Only long numbers need the slow way of mergeDiff. Digits in a string must not lead to it.
-func TestDigitsInADigestCostNoAllocations(t *testing.T) {
-	allocations := func(digest string) float64 {
-		before := &corev1.Node{}
-		before.Status.Images = []corev1.ContainerImage{{Names: []string{"example.com/web@sha256:" + digest}}}
-		after := before.DeepCopy()
-		after.Spec.Unschedulable = true
-		return testing.AllocsPerRun(200, func() {
-			_, err := MergeFrom(before).Data(after)
-			expect.ErrorIs(t, "Data", err, nil)
-		})
+// The patch has the same bytes as that of controller-runtime's library, unless a number is long.
+func TestMergeDiffMatchesLibrary(t *testing.T) {
+	values := []string{
+		`null`, `true`, `0`, `-0`, `1`, `1.0`, `1e2`, `0.5`, `""`, `"a<"`, `"a\u003c"`, `"\ud800"`, `[]`, `[1]`, `[1.0]`, `[null]`,
+		`[{"a":1,"b":2}]`, `[{"b":2,"a":1}]`, `{}`, `{"a":null}`, `{"a":1}`, `{"a":{}}`, `{"a":{"b":1},"c":[]}`,
 	}
-	const tolerance = 8 // with the race detector, sync.Pool drops items at random
-	limit := allocations("abcdefabcdefabcdef") + tolerance
+	documents := []string{`{}`}
+	for _, value := range values {
+		documents = append(documents, `{"v":`+value+`}`, `{"same":1,"v":{"a":`+value+`}}`)
+	}
 
-	for name, digest := range map[string]string{
-		"after a letter": "ab1234567890123456",
-		"at the start":   "1234567890123456ab",
-	} {
-		if got := allocations(digest); got > limit {
-			t.Errorf("digits %s: got %v allocations, want at most %v", name, got, limit)
+	for _, before := range documents {
+		for _, after := range documents {
+			got, err := mergeDiff([]byte(before), []byte(after), nil)
+
+			want, wantErr := jsonpatch.CreateMergePatch([]byte(before), []byte(after))
+			if err != nil || wantErr != nil || string(got) != string(want) {
+				t.Errorf("from %s to %s: got %s (%v), want %s (%v)", before, after, got, err, want, wantErr)
+			}
 		}
 	}
 }
