@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/cache/packed"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -37,74 +38,74 @@ func newTwoFieldsFixture(t *testing.T, withFirst, withSecond int) *twoFieldsFixt
 	return f
 }
 
-// A List by two fields decodes only the objects in the smaller bucket, whichever field comes first.
-// If that bucket is small, the List builds no label index.
-func TestListOfPackedObjectsByTwoFields(t *testing.T) {
-	const inBoth = 10
-	cases := map[string]struct{ withFirst, withSecond int }{
-		"the first is smaller":  {withFirst: inBoth, withSecond: 40},
-		"the second is smaller": {withFirst: 40, withSecond: inBoth},
-		"the first is large":    {withFirst: 100, withSecond: inBoth},
-		"the second is large":   {withFirst: inBoth, withSecond: 100},
+// A List by indexed fields decodes no object, whichever bucket is smaller.
+func TestListByTwoFieldsDecodesNothing(t *testing.T) {
+	cases := map[string]struct {
+		withFirst, withSecond int
+		list                  selectors
+		want                  int
+	}{
+		"the first is smaller":  {10, 40, selectors{fields: "first=true,second=true"}, 10},
+		"the second is smaller": {40, 10, selectors{fields: "first=true,second=true"}, 10},
+		"both are large":        {90, 80, selectors{fields: "first=true,second=true"}, 80},
+		"no object has both":    {40, 40, selectors{fields: "first=true,second=false"}, 0},
+		"one is negated":        {40, 10, selectors{fields: "first=true,second!=true"}, 30},
+		"only a negated one":    {40, 10, selectors{fields: "second!=true"}, 90},
+		"with a label":          {40, 10, selectors{labels: "second=true", fields: "first=true"}, 10},
+		"in a namespace":        {40, 10, selectors{namespace: "a", fields: "first=true,second=true"}, 10},
+		"with a name":           {40, 10, selectors{fields: "first=true,second=true,metadata.name=3"}, 1},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			f := newTwoFieldsFixture(t, tc.withFirst, tc.withSecond)
-			f.store.LabelsAreCheaper = true
-			indexesBefore := len(f.indexer.GetIndexers())
 
 			// The second List already knows the size of a large bucket.
 			for _, list := range []string{"first List", "second List"} {
 				f.decoded = 0
 
-				found := must(f.listKeys(selectors{labels: "role=web", fields: "first=true,second=true"}))
+				found := must(f.listKeys(tc.list))
 
-				expect.Equal(t, "objects found by the "+list, len(found), inBoth)
-				expect.Equal(t, "objects decoded by the "+list, f.decoded, inBoth)
+				expect.Equal(t, "objects found by the "+list, len(found), tc.want)
+				expect.Equal(t, "objects decoded by the "+list, f.decoded, 0)
 			}
-			expect.Equal(t, "new indexes", len(f.indexer.GetIndexers())-indexesBefore, 0)
 		})
 	}
 }
 
-// Looking at a second bucket copies it, so a List does that only if it can save much decoding. It
-// copies a large bucket only once.
+// Fetching a bucket copies it. Once its size is known, a List rather decodes a few small objects.
 func TestListFetchesNoNeedlessBucket(t *testing.T) {
-	bothFields := selectors{fields: "first=true,second=true"}
-	cases := map[string]struct {
-		labelsAreCheaper              bool
-		withFirst                     int
-		list                          selectors
-		wantFetched, wantFetchedAgain int
-	}{
-		"fields are cheap to check": {
-			withFirst: 40, list: bothFields,
-			wantFetched: 40, wantFetchedAgain: 40,
-		},
-		"the first bucket is tiny": {
-			labelsAreCheaper: true, withFirst: 4, list: bothFields,
-			wantFetched: 4, wantFetchedAgain: 4,
-		},
-		"one field and a label": {
-			labelsAreCheaper: true, withFirst: 40, list: selectors{labels: "role=web", fields: "first=true"},
-			wantFetched: 40, wantFetchedAgain: 40,
-		},
-		"the second bucket is large": {
-			labelsAreCheaper: true, withFirst: 40, list: bothFields,
-			wantFetched: 40 + 100, wantFetchedAgain: 40,
-		},
-	}
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			f := newTwoFieldsFixture(t, tc.withFirst, 100)
-			f.store.LabelsAreCheaper = tc.labelsAreCheaper
+	f := newTwoFieldsFixture(t, 1, 100)
 
-			found := must(f.listKeys(tc.list))
-			expect.Equal(t, "found objects", len(found), tc.withFirst)
-			expect.Equal(t, "objects fetched by the first List", f.indexer.fetched, tc.wantFetched)
-
-			must(f.listKeys(tc.list))
-			expect.Equal(t, "objects fetched by the second List", f.indexer.fetched, tc.wantFetchedAgain)
-		})
+	for _, wantFetched := range []int{1 + 100, 1} {
+		expect.Equal(t, "found", must(f.listKeys(selectors{fields: "first=true,second=true"})), []string{"a/0"})
+		expect.Equal(t, "fetched objects", f.indexer.fetched, wantFetched)
 	}
+}
+
+// The buckets are fetched one after the other, but the result must still show a single moment.
+func TestUpdateBetweenTwoBucketsChangesNoResult(t *testing.T) {
+	for fields, want := range map[string][]string{"first=true,second=true": {"a/0"}, "first=true,second!=true": {"a/1"}} {
+		f := newTwoFieldsFixture(t, 2, 1)
+		candidates, rest, err := f.store.candidates(must(f.store.NewQuery(selectors{fields: fields}.listOptions(), apiutil.Typed)))
+		expect.ErrorIs(t, "candidates", err, nil)
+		f.put(must(packed.Of(configMapKind, configMap("a/0", "first=true,second=true,new=yes"))))
+		f.put(must(packed.Of(configMapKind, configMap("a/1", "first=true,second=true"))))
+
+		var found []string
+		for _, item := range must(f.store.Filter(candidates, must(f.store.withIntersections(rest, candidates)))) {
+			found = append(found, item.Key)
+		}
+
+		expect.Equal(t, fields, found, want)
+	}
+}
+
+// An object that could not be packed is checked by the index function.
+func TestListByTwoFieldsIncludesDecodedObjects(t *testing.T) {
+	f := newTwoFieldsFixture(t, 2, 1)
+	f.put(configMap("b/both", "first=true,second=true"), configMap("b/first", "first=true,second=false"))
+
+	found := must(f.listKeys(selectors{fields: "first=true,second=true"}))
+
+	expect.Equal(t, "found", found, []string{"a/0", "b/both"})
 }

@@ -4,11 +4,26 @@
 package packed
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
+
+// SetManagedFields(nil) removes the managedFields in place. It exists for client-go v0.38, whose
+// decoder calls it if rest.Config.DropManagedFields is set, and must only be called on an object
+// that has just been filled and is not shared yet. Any other argument panics.
+func (o *Object) SetManagedFields(entries []metav1.ManagedFieldsEntry) {
+	if entries != nil || o.dictionary != nil {
+		panic(isReadOnly)
+	}
+	// Leave a malformed object as it is, because decoding it reports the error.
+	if stripped, err := o.DropManagedFields(); err == nil {
+		o.data = stripped.data
+	}
+}
 
 // DropManagedFields returns the object without its managedFields.
 func (o *Object) DropManagedFields() (*Object, error) {
@@ -42,6 +57,10 @@ func withoutManagedFields(data []byte) ([]byte, error) {
 }
 
 func withoutManagedFieldsInJSON(data []byte) ([]byte, error) {
+	if !bytes.Contains(data, []byte(`"managedFields"`)) {
+		return bytes.Clone(data), nil
+	}
+
 	var object, meta map[string]json.RawMessage
 	if err := json.Unmarshal(data, &object); err != nil {
 		return nil, err
