@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,8 +22,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/patterns"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/fault"
@@ -43,6 +46,9 @@ func TestBroker(t *testing.T) {
 		"drain":                testBrokerDrainsBeforeItShrinks,
 		"drain without answer": testBrokerKeepsItsSizeWithoutAnAnswer,
 		"drain and growth":     testBrokerDrainSurvivesAReplacement,
+		"drain and kubectl":    testBrokerUndoesAScalingByHand,
+		"drain and restore":    testRestoredBrokerSaysToSetMembersBack,
+		"hanging applications": testHangingBrokersDelayNoOther,
 		"broken new member":    testBrokerDropsAMemberThatNeverStarted,
 		"refused growth":       testRefusedGrowthHoldsBackRollouts,
 		"successor":            testNewBrokerGetsTheOldData,
@@ -290,6 +296,83 @@ func testBrokerDrainSurvivesAReplacement(t *testing.T) {
 		expect.Equal(t, "the pods", f.pods(), pods)
 		expect.Equal(t, "the PVCs", f.claims(), claims)
 	}
+}
+
+// Scaling the StatefulSet down by hand costs the application its quorum, so it cannot say how many
+// members it needs. The Broker must remember that.
+func testBrokerUndoesAScalingByHand(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	f.app.isStuck.Store(true)
+	f.change(`{"members":1}`)
+	f.awaitStatus("Draining", "member 2")
+	f.app.isDown.Store(true)
+
+	for _, replicas := range []string{"1", "0"} {
+		mergePatch(t, f.statefulSet(), `{"spec":{"replicas":`+replicas+`}}`)
+		harness.Eventually(t, "the size after a scaling to "+replicas, func() error {
+			return checkEqual(*f.statefulSet().Spec.Replicas, 3)
+		})
+	}
+
+	f.app.isDown.Store(false)
+	f.app.isStuck.Store(false)
+	f.awaitMembers(1)
+}
+
+// A restored Broker has no status, so it starts too few members for a quorum, and says what to do.
+func testRestoredBrokerSaysToSetMembersBack(t *testing.T) {
+	f := newBrokerFixture(t, false)
+	claims := f.claims()
+	f.app.isStuck.Store(true)
+	f.change(`{"members":1}`)
+	f.awaitStatus("Draining")
+
+	f.app.isDown.Store(true)
+	f.deleteBroker()
+	f.broker = &api.Broker{Namespace: f.namespace, Name: "queue", Spec: f.broker.Spec}
+	create(t, f.broker)
+	f.awaitStatus("Retrying", "there is no quorum", "set spec.members back")
+
+	f.change(`{"members":3}`)
+	f.awaitObserved(func(set *appsv1.StatefulSet) bool { return set.Status.ReadyReplicas == 3 })
+	f.app.isDown.Store(false)
+	triggerReconcile(t, f.broker)
+	f.awaitMembers(3)
+	expect.Equal(t, "the PVCs", f.claims(), claims)
+}
+
+// An application that hangs occupies a worker until its call times out, so there must be several.
+func testHangingBrokersDelayNoOther(t *testing.T) {
+	var hanging atomic.Int32
+	var hasOvertaken atomic.Bool
+	rebalance := func(ctx context.Context, broker *api.Broker) (int32, error) {
+		if broker.Name == "healthy" {
+			hasOvertaken.CompareAndSwap(false, hanging.Load() == 3)
+			return 1, nil
+		}
+		hanging.Add(1)
+		defer hanging.Add(-1)
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}
+	namespace := createNamespace(t)
+	create(t, newStorageClass(namespace))
+	startManager(t.Context(), t, optionsFor(namespace), nil, func(mgr ctrl.Manager) error {
+		r := &patterns.BrokerReconciler{Client: mgr.GetClient(), Rebalance: rebalance}
+		return r.SetupWithManager(mgr)
+	})
+
+	var broker *api.Broker
+	for _, name := range []string{"first", "second", "third", "healthy"} {
+		broker = newBroker(namespace)
+		broker.Name, broker.Spec.Members = name, 1
+		create(t, broker)
+	}
+
+	harness.Within(t, harness.Timeout, "the healthy Broker is reconciled while three others hang", func() bool {
+		triggerReconcile(t, broker)
+		return hasOvertaken.Load()
+	})
 }
 
 // Scaling up can be undone even if the new member cannot start.
