@@ -141,8 +141,8 @@ func TestWebhookPaths(t *testing.T) {
 	if w.review("/my/own", `{}`) == nil || w.review("/checked", `{}`).Allowed {
 		t.Error("want the webhooks at their own paths")
 	}
-	if err := WebhookManagedBy(w, &corev1.Pod{}).WithValidator(hooks[*corev1.Pod]{err: errors.New("late")}).Complete(); err != nil {
-		t.Fatal(err)
+	if err := WebhookManagedBy(w, &corev1.Pod{}).WithValidator(hooks[*corev1.Pod]{err: errors.New("late")}).Complete(); err == nil {
+		t.Error("want an error for a second webhook at one path")
 	}
 	if !w.review("/validate--v1-pod", `{}`).Allowed {
 		t.Error("the first webhook of a path stays")

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -224,6 +225,12 @@ func TestFailingSetup(t *testing.T) {
 		for want, setup := range map[string]func(manager.Manager) error{
 			"shard 0: set up the controllers: no luck": func(manager.Manager) error { return fmt.Errorf("no luck") },
 			"must not add webhooks":                    func(m manager.Manager) error { m.GetWebhookServer(); return nil },
+			"every replica serves them": func(m manager.Manager) error {
+				for range 2 { // as the Setup of two shards does
+					m.GetWebhookServer().Register("/check", http.NotFoundHandler())
+				}
+				return nil
+			},
 		} {
 			p := w.start("a", 1, func(_ *manager.Options, o *shards.Options) { o.Setup = setup })
 			if <-p.ended; p.err == nil || !strings.Contains(p.err.Error(), want) {
