@@ -70,7 +70,7 @@ func NewServer(o Options) Server { return &DefaultServer{Options: o} }
 // use.
 //
 // A connection has 10 s to read the header, 30 s to read the body, and 65 s to respond. An idle
-// connection is closed after 90 s.
+// connection is closed after 120 s.
 type DefaultServer struct {
 	// Options must not be changed after the first call of a method.
 	Options Options

@@ -17,8 +17,11 @@ import (
 // These constants limit the time and memory that a client can take up without sending a request.
 const (
 	headerTimeout  = 32 * time.Second
-	IdleTimeout    = 90 * time.Second
 	maxHeaderBytes = 1 << 20
+
+	// IdleTimeout is longer than the 90 seconds after which Go's clients close an idle connection.
+	// Otherwise a client could send a request just as the server closes the connection.
+	IdleTimeout = 120 * time.Second
 )
 
 // New returns a server that reports its errors to log. It sets no write timeout, because a profile

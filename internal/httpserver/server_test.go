@@ -22,10 +22,17 @@ func TestLimitsAreThoseOfTheAPIServer(t *testing.T) {
 	server := New(nil, logr.Discard())
 
 	expect.Equal(t, "ReadHeaderTimeout", server.ReadHeaderTimeout, 32*time.Second)
-	expect.Equal(t, "IdleTimeout", server.IdleTimeout, 90*time.Second)
 	expect.Equal(t, "MaxHeaderBytes", server.MaxHeaderBytes, 1<<20)
 	expect.Equal(t, "WriteTimeout", server.WriteTimeout, 0)
 	expect.Equal(t, "minimum TLS version", tls.VersionName(TLSConfig(nil).MinVersion), "TLS 1.2")
+}
+
+// If both sides closed an idle connection at the same time, a request could be sent on a closing
+// one. So Go's clients must give up first, but a client that never does is still disconnected.
+func TestIdleConnectionOutlastsThatOfGoClients(t *testing.T) {
+	ofClients := http.DefaultTransport.(*http.Transport).IdleConnTimeout
+
+	expect.Equal(t, "IdleTimeout", New(nil, logr.Discard()).IdleTimeout, ofClients+30*time.Second)
 }
 
 func TestListenerIsClosedIfTLSCannotStart(t *testing.T) {
