@@ -31,6 +31,9 @@ const (
 // the API server knows its bearer token and allows the user to call the path
 // with the method of the request, as a verb in lower case.
 //
+// Use it together with SecureServing, because tokens otherwise travel in clear
+// text.
+//
 // A request without a valid token gets status 401, and one that is not allowed
 // gets 403. If the API server does not respond within 10 s, the status is 500
 // and the reason is logged. The program needs permission to create tokenreviews
