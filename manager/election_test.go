@@ -249,26 +249,33 @@ func TestStandDownTimeout(t *testing.T) {
 	})
 }
 
+// The lease is lost after 12 s, the stop begins after 13 s, and the lease expires after 15 s.
 func TestStopDuringStandDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		lock := (&fake.Board{}).Lock("a")
-		e := electionOn(t, lock, true)
-		e.standDown = true
-		j := &eventLog{}
-		l := newLifecycle(logr.Discard(), background, 30*time.Second, e)
-		mustAdd(t, l, &testRunnable{"slow", j, 10 * time.Second})
-		r := startLifecycle(t, l)
-		<-l.elected
-		lock.Fail(errors.New("partition"))
-		time.Sleep(13 * time.Second)
-		r.cancel()
-		if err := <-r.ended; err != nil {
-			t.Error(err)
-		}
-		if j.count("stop slow") != 1 || j.count("start slow") != 1 {
-			t.Errorf("journal:\n%s", j)
-		}
-	})
+	for stopTime, wantErr := range map[time.Duration]error{2 * time.Second: nil, 10 * time.Second: leaderelection.ErrLost} {
+		synctest.Test(t, func(t *testing.T) {
+			lock := (&fake.Board{}).Lock("a")
+			e := electionOn(t, lock, true)
+			e.standDown = true
+			j := &eventLog{}
+			l := newLifecycle(logr.Discard(), background, 30*time.Second, e)
+			mustAdd(t, l, &testRunnable{"slow", j, stopTime})
+			r := startLifecycle(t, l)
+			<-l.elected
+			synctest.Wait()
+			lock.Fail(errors.New("partition"))
+			time.Sleep(13 * time.Second)
+			r.cancel()
+			if err := <-r.ended; !errors.Is(err, wantErr) {
+				t.Errorf("with a runnable that stops in %s: got %v, want %v", stopTime, err, wantErr)
+			}
+			if wantErr != nil {
+				time.Sleep(stopTime) // Start has left the runnable behind
+			}
+			if j.count("stop slow") != 1 || j.count("start slow") != 1 {
+				t.Errorf("journal:\n%s", j)
+			}
+		})
+	}
 }
 
 // status returns the value of the metric for a lease.

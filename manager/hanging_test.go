@@ -138,11 +138,16 @@ func (l onceHangingLock) Update(ctx context.Context, record leaderelection.Recor
 }
 
 // If no runnable fails, a stop during a hanging renewal is an ordinary one. It waits for the runnables,
-// and releases the lease, so that a new process need not wait for it.
-func TestStopDuringAHangingRenewalIsOrdinary(t *testing.T) {
-	tests := map[string]struct{ stopAt time.Duration }{
+// and releases the lease, so that a new process need not wait for it. But once the lease has expired,
+// it is lost, although the election cannot report that yet.
+func TestStopDuringAHangingRenewal(t *testing.T) {
+	tests := map[string]struct {
+		stopAt     time.Duration
+		wantErr    error
+		wantHolder string
+	}{
 		"before the lease expires": {stopAt: time.Second},
-		"after the lease expires":  {stopAt: lease.LeaseDuration + time.Second},
+		"after the lease expires":  {stopAt: lease.LeaseDuration + time.Second, wantErr: leaderelection.ErrLost, wantHolder: "a"},
 	}
 	for name, tc := range tests {
 		runOnFakeClock(t, name, func(t *testing.T) {
@@ -159,10 +164,10 @@ func TestStopDuringAHangingRenewalIsOrdinary(t *testing.T) {
 
 			run.cancel()
 
-			expect.ErrorIs(t, "Start", <-run.ended, nil)
+			expect.ErrorIs(t, "Start", <-run.ended, tc.wantErr)
 			expect.Equal(t, "the runnable has finished", flushed.Load(), true)
 			record, _ := board.Record()
-			expect.Equal(t, "holder of the lease", record.HolderIdentity, "")
+			expect.Equal(t, "holder of the lease", record.HolderIdentity, tc.wantHolder)
 		})
 	}
 }

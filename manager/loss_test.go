@@ -192,21 +192,72 @@ func TestLostLeaseIsTheCauseOfARefusedWrite(t *testing.T) {
 	})
 }
 
-// A stop that began before the lease was lost keeps its whole grace period.
-func TestLostLeaseDoesNotShortenAStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const stopTime = 50 * time.Second
-		lock := (&fake.Board{}).Lock("a")
-		mgr := lifecycleWithElection(t, lock, time.Minute)
-		mustAdd(t, mgr, runnableStoppingIn(stopTime, "slow"))
-		run := startLifecycle(t, mgr)
-		time.Sleep(time.Second)
-		began := time.Now()
+// Once the lease has expired, another process can be the leader. A stop that began before the loss
+// must therefore end at that time too, and report that it has not waited for all runnables.
+func TestLostLeaseShortensAStop(t *testing.T) {
+	slow := runnableStoppingIn(50*time.Second, "slow")
+	tests := map[string]struct {
+		runnable  Runnable
+		grace     time.Duration
+		standDown bool
+	}{
+		"a runnable of the leader":    {runnable: slow, grace: time.Minute},
+		"a runnable of every replica": {runnable: withoutElection(slow), grace: time.Minute},
+		"without a limit":             {runnable: slow, grace: -1},
+		"with stand-down":             {runnable: slow, grace: time.Minute, standDown: true},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			lock := (&fake.Board{}).Lock("a")
+			mgr := lifecycleWithElection(t, lock, tc.grace)
+			mgr.election.standDown = tc.standDown
+			mustAdd(t, mgr, tc.runnable)
+			run := startLifecycle(t, mgr)
+			time.Sleep(time.Second)
 
-		run.cancel()
-		lock.Fail(errors.New("partition"))
+			run.cancel()
+			lock.Fail(errors.New("partition"))
+			err := <-run.ended
 
-		expect.ErrorIs(t, "Start", <-run.ended, nil)
-		expect.Equal(t, "duration of the stop", time.Since(began), stopTime)
-	})
+			expect.ErrorIs(t, "Start", err, leaderelection.ErrLost)
+			expect.Equal(t, "message, which programs compare", fmt.Sprint(err), "leader election lost")
+			expect.Equal(t, "time since the lease expired", time.Since(mgr.election.term.Load().Expires()), 0)
+			time.Sleep(time.Minute) // lets the slow runnable finish
+		})
+	}
+}
+
+// A stop keeps its whole grace period if nothing of a former leader can run beside the next one.
+func TestStopsThatTheLeaseDoesNotShorten(t *testing.T) {
+	const long, short = 50 * time.Second, 13 * time.Second // short ends between the loss and the expiry
+	slow := runnableStoppingIn(long, "slow")
+	tests := map[string]struct {
+		runnable               Runnable
+		partitioned, standDown bool
+		want                   time.Duration
+	}{
+		"the lease is still renewed":       {runnable: slow, want: long},
+		"the manager has ended its term":   {runnable: httpRunnable{slow}, want: long},
+		"the leader stops in time":         {runnable: runnableStoppingIn(short, "quick"), partitioned: true, want: short},
+		"the replica has become a standby": {runnable: withoutElection(slow), partitioned: true, standDown: true, want: long},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			lock := (&fake.Board{}).Lock("a")
+			mgr := lifecycleWithElection(t, lock, time.Minute)
+			mgr.election.standDown = tc.standDown
+			mustAdd(t, mgr, tc.runnable)
+			run := startLifecycle(t, mgr)
+			time.Sleep(time.Second)
+			began := time.Now()
+
+			run.cancel()
+			if tc.partitioned {
+				lock.Fail(errors.New("partition"))
+			}
+
+			expect.ErrorIs(t, "Start", <-run.ended, nil)
+			expect.Equal(t, "duration of the stop", time.Since(began), tc.want)
+		})
+	}
 }
