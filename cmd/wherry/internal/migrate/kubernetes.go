@@ -30,7 +30,7 @@ var staging = strings.Fields(`api apiextensions-apiserver apimachinery apiserver
 const kubernetesModule = "k8s.io/kubernetes"
 
 // kubernetesOf returns the version of the staging modules that o, a version or checkout of Wherry,
-// requires. The other functions in this file take it as their stagingVersion argument.
+// requires.
 func kubernetesOf(ctx context.Context, o origin.Origin) (string, error) {
 	dir, err := o.Dir(ctx, "compat")
 	if err != nil {
@@ -42,6 +42,42 @@ func kubernetesOf(ctx context.Context, o origin.Origin) (string, error) {
 		return "", err
 	}
 	return origin.Required(mod, "k8s.io/client-go"), nil
+}
+
+// stagingVersionFor returns the lowest version that the staging modules of mod may have, which the
+// other functions in this file take as their stagingVersion argument.
+//
+// That is ofWherry, unless the project already uses a later minor version of Kubernetes. The modules
+// that Wherry brings along must then follow the project, because a mixture can compile and still
+// fail: v0.37 of apiextensions-apiserver and v0.38 of apiextensions-api both register the CRD types.
+func stagingVersionFor(mod *modfile.File, ofWherry string) string {
+	versions := kubernetesVersions(mod)
+
+	// Only these modules decide, because some others, such as mount-utils, work with any release.
+	minor := semver.MajorMinor(ofWherry)
+	for _, path := range []string{"k8s.io/api", "k8s.io/apimachinery", clientGo} {
+		if other := semver.MajorMinor(versions[path]); semver.Compare(other, minor) > 0 {
+			minor = other
+		}
+	}
+
+	// Take the project's lowest release of that minor version, so that its own modules stay as they are.
+	var releases []string
+	for path, version := range versions {
+		if path == kubernetesModule {
+			version = "v0" + strings.TrimPrefix(version, "v1")
+		}
+		if base, err := module.PseudoVersionBase(version); err == nil {
+			version = base // a commit exists in only one module
+		}
+		if semver.MajorMinor(version) == minor {
+			releases = append(releases, version)
+		}
+	}
+	if minor == semver.MajorMinor(ofWherry) || len(releases) == 0 {
+		return ofWherry
+	}
+	return slices.MinFunc(releases, semver.Compare)
 }
 
 // matchingVersion returns the version of the module path that belongs to the same Kubernetes

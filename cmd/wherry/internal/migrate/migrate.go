@@ -122,10 +122,11 @@ func (p *project) useRecorded(ctx context.Context, target origin.Origin, policy 
 //  4. Add to p.todo whatever the user has to fix by hand, and update the Go version in go.work.
 func (p *project) use(ctx context.Context, target origin.Origin, policy tidyPolicy) error {
 	p.say("Updating go.mod and go.sum. This may download modules.")
-	stagingVersion, err := kubernetesOf(ctx, target)
+	wherryKubernetes, err := kubernetesOf(ctx, target)
 	if err != nil {
 		return err
 	}
+	stagingVersion := stagingVersionFor(p.mod, wherryKubernetes)
 
 	for _, r := range p.mod.Replace {
 		if r.Old.Path == origin.ControllerRuntime && !usesWherry(p.mod) {
@@ -154,8 +155,15 @@ func (p *project) use(ctx context.Context, target origin.Origin, policy tidyPoli
 		return err
 	}
 
+	addedOutdated := len(neededUpgrades(p.mod, stagingVersion)) > 0
 	if err := p.raiseAddedKubernetes(ctx, stagingVersion); err != nil {
 		return err
+	}
+	if addedOutdated && !skipTidy {
+		// Remove the checksums of the outdated versions, or a check for a tidy module would fail.
+		if err := p.tidy(ctx); err != nil {
+			return err
+		}
 	}
 	if err := p.keepRequired(ctx, wherryVersion); err != nil {
 		return err

@@ -38,10 +38,21 @@ const (
 func raiseRuntime(mod *modfile.File) error {
 	target := module.Version{Path: origin.ControllerRuntime, Version: origin.API}
 	excluded := slices.ContainsFunc(mod.Exclude, func(e *modfile.Exclude) bool { return e.Mod == target })
-	if excluded || !requiresRuntimeBefore(mod, target.Version) {
+	if excluded || !requiresRuntimeBefore(mod, target.Version) || hasNewerAPI(origin.Required(mod, target.Path)) {
 		return nil
 	}
 	return mod.AddRequire(target.Path, target.Version)
+}
+
+// hasNewerAPI reports whether a version of controller-runtime can have an API that origin.API lacks.
+//
+// Comparing the versions is not enough. Patch releases are tagged on a branch, so every commit of
+// the main branch after v0.25.0 has a version like v0.25.1-0.20261230151019-1ce5daa6b9a3, which is
+// lower than v0.25.1.
+func hasNewerAPI(version string) bool {
+	base, err := module.PseudoVersionBase(version)
+	followsFirstRelease := err == nil && base == semver.MajorMinor(origin.API)+".0"
+	return followsFirstRelease || semver.Compare(version, origin.API) > 0
 }
 
 func requiresRuntimeBefore(mod *modfile.File, version string) bool {

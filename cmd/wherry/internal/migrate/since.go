@@ -19,12 +19,13 @@ import (
 // Wherry implements, because for those, package inspect and the explain function can point to the
 // exact lines to edit.
 func editsSince(version string) []string {
-	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
-	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, but Wherry implements the %s API", minor, wherryMinor)
-	if semver.Compare(minor, wherryMinor) > 0 {
-		return []string{mismatch + ": remove any use of newer APIs"}
+	if hasNewerAPI(version) {
+		return []string{fmt.Sprintf("This operator requires controller-runtime %s, whose API is newer than that of %s, "+
+			"which Wherry implements: remove any use of newer APIs", version, origin.API)}
 	}
 
+	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
+	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, but Wherry implements the %s API", minor, wherryMinor)
 	var edits []string
 	for _, e := range []struct{ version, edit string }{
 		{"v0.20", mismatch + ": see controller-runtime's release notes for the changes required up to v0.20"},
