@@ -39,6 +39,7 @@ func (c *controller[request]) bindForDebugPage(rc *reconcileContext[request], wo
 	if rc.run == nil {
 		return false
 	}
+	c.history.NoteGoroutine(rc.run, worker)
 	worker.Bind(rc)
 	return true
 }

@@ -81,7 +81,7 @@ func TestListCountsAllRecentRuns(t *testing.T) {
 		expect.Contains(t, "list after 40 seconds", listOf(recorder, ""), "ns/web 88 in 40s")
 
 		time.Sleep(30 * time.Minute)
-		expect.Contains(t, "list of an idle object", listOf(recorder, ""), "ns/web 88 in 30m")
+		expect.Contains(t, "list of an idle object", listOf(recorder, ""), "ns/web 0 (88 in 30m)")
 
 		burst(30)
 		time.Sleep(2 * time.Minute)

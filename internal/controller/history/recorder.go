@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/manager/debugpage"
 	"github.com/wherry-dev/wherry/internal/testcontract"
+	"github.com/wherry-dev/wherry/internal/writes"
 )
 
 // The limits of what a Recorder keeps in memory.
@@ -63,6 +64,8 @@ type object struct {
 	window  *window     // set while the key runs often
 	loop    *loop
 	suspect int // runs in a row that can be a loop
+
+	goroutine writes.Goroutine // of the current run, if the debug page shows it
 }
 
 // New creates a Recorder. loops counts the objects that are found to be in a
@@ -168,6 +171,17 @@ func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.T
 		run.events, o.window.pending = o.window.pending, nil
 	}
 	return run
+}
+
+// NoteGoroutine records which goroutine executes run, so that the debug page can name it if the
+// run hangs.
+func (r *Recorder[request]) NoteGoroutine(run *Run, goroutine writes.Goroutine) {
+	if !run.shown {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	run.object.goroutine = goroutine
 }
 
 // expire ends the examination of an object that has come to rest.
@@ -279,7 +293,7 @@ func (r *Recorder[request]) State() debugpage.Controller {
 			shown.Total, shown.Recent = o.counter.counts(now)
 		}
 		if o.running {
-			shown.RunningSince = o.last
+			shown.RunningSince, shown.Goroutine = o.last, string(o.goroutine)
 		}
 		if o.loop != nil && now.Sub(o.last) < period {
 			shown.Loop = fmt.Sprintf("%s. Remedy: %s.", o.loop, o.loop.remedy())

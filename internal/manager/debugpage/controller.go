@@ -31,6 +31,9 @@ type Object struct {
 	NextRun      time.Time `json:"nextRun,omitzero"`
 	Runs         []Run     `json:"runs"` // oldest first
 
+	// Goroutine is the number that stack traces show for the goroutine of the current run, if there is one.
+	Goroutine string `json:"goroutine,omitempty"`
+
 	// Total counts all runs since the record began, and Recent those of the last few minutes. Both
 	// include the runs that were dropped.
 	Total  RunCount `json:"total,omitzero"`

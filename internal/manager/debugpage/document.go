@@ -42,7 +42,7 @@ type column struct {
 }
 
 type row struct {
-	id      string   // the same after a refresh; needed if a line has a fold
+	id      string   // the same after a refresh; only runs have one, which their folds need too
 	cells   []string // can have several lines; nil if the row has only notes
 	link    string   // of the first cell
 	notes   []string // below the cells, across all columns

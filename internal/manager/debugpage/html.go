@@ -123,7 +123,11 @@ func (w *htmlWriter) row(r *row, columns []column, sectionID string) {
 	noteClass := "gap"
 	if r.cells != nil {
 		noteClass = "note"
-		w.put(`<tr class="%s">`, problemClass[r.problem])
+		w.put(`<tr class="%s"`, problemClass[r.problem])
+		if r.id != "" {
+			w.put(` id="%s"`, r.id) // lets a refresh keep the row in its place
+		}
+		w.WriteString(`>`)
 	}
 
 	link := r.link

@@ -42,10 +42,14 @@ func orderOf(q query) (by order, reversed bool) {
 
 // orderFact tells the reader how a list is sorted.
 func orderFact(by order, reversed bool) string {
+	fact := "Order: " + orders[by].text + "."
 	if reversed {
-		return "Order: " + orders[by].reversedText + "."
+		fact = "Order: " + orders[by].reversedText + "."
 	}
-	return "Order: " + orders[by].text + "."
+	if by == byRuns {
+		fact += " An object without a recent run has its total in parentheses."
+	}
+	return fact
 }
 
 // objectColumns returns the columns of a list of objects. Each heading sorts the list, or reverses
@@ -87,12 +91,8 @@ func (o *Object) row(now time.Time, by order) row {
 	for i := range o.Runs {
 		slowest = max(slowest, o.Runs[i].Took.Duration)
 	}
-	count := o.Recent
-	if count.Runs == 0 {
-		count = o.Total
-	}
 	last := o.Runs[len(o.Runs)-1].Last
-	r.cells[1] = fmt.Sprintf("%d in %s", count.Runs, duration.HumanDuration(now.Sub(count.Since)))
+	r.cells[1] = o.runCount(now)
 	r.cells[2] = rounded(slowest)
 	r.cells[3] = duration.HumanDuration(now.Sub(last)) + " ago"
 
@@ -109,6 +109,18 @@ func (o *Object) row(now time.Time, by order) row {
 		r.rank = float64(o.lastEvent().UnixMicro())
 	}
 	return r
+}
+
+// runCount begins with the number of recent runs, by which the column is sorted. If there is none,
+// the total follows in parentheses.
+func (o *Object) runCount(now time.Time) string {
+	text := func(c RunCount) string {
+		return fmt.Sprintf("%d in %s", c.Runs, duration.HumanDuration(now.Sub(c.Since)))
+	}
+	if o.Recent.Runs == 0 {
+		return "0 (" + text(o.Total) + ")"
+	}
+	return text(o.Recent)
 }
 
 // deletedTier is the tier of a deleted object that needs no attention.

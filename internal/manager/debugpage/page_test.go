@@ -69,7 +69,7 @@ func samplePage() *debugpage.Page {
 		{Name: "default/big", Runs: []debugpage.Run{failed}, Recent: debugpage.RunCount{Runs: 1, Since: failed.Start}, NextRun: now.Add(time.Minute)},
 		{Name: "default/clock", Runs: []debugpage.Run{loop}, Recent: debugpage.RunCount{Runs: loop.Count, Since: loop.Start},
 			Loop: "the controller changes status.lastChecked. Remedy: compare before you write."},
-		{Name: "default/slow", RunningSince: now.Add(-3 * time.Minute)},
+		{Name: "default/slow", RunningSince: now.Add(-3 * time.Minute), Goroutine: "57"},
 		{Name: "default/web", Runs: web, Recent: debugpage.RunCount{Runs: 2, Since: now.Add(-4 * time.Minute)}},
 	}}}, true)
 	return page

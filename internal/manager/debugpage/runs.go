@@ -26,6 +26,9 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	if o.Loop != "" {
 		s.facts = []string{"! In a loop: " + o.Loop}
 	}
+	if o.hangs(now) {
+		s.facts = append(s.facts, o.whereBlocked())
+	}
 	if o.deleted {
 		s.facts = append(s.facts, deletedFact)
 	}
