@@ -296,7 +296,8 @@ func TestUndeclaredPlaceOrClusterCreatesNothingNew(t *testing.T) {
 	}
 }
 
-// An object from before the upgrade goes on as it did.
+// An object from before the upgrade goes on as it did, but destroys nothing, because it may be a copy
+// in a restore drill.
 func TestUndeclaredPlaceStopsNoExistingObject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMailOperator(t, nil)
@@ -313,6 +314,10 @@ func TestUndeclaredPlaceStopsNoExistingObject(t *testing.T) {
 		m.wantReason("Reconciled")
 
 		m.startDeletingSite()
+		expect.Contains(t, "message", m.wantReason("NotConfigured"), "sets Cluster or NoCluster")
+		expect.Equal(t, "mailboxes", len(m.host.mailboxes), 1)
+
+		m.undeclared = false
 		m.wantDeletionEnds(0)
 	})
 }
