@@ -6,6 +6,7 @@ package cache_test
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -36,14 +37,43 @@ func TestConfigKeepsManagedFields(t *testing.T) {
 	t.Run("only the gate", func(t *testing.T) { checkManagedFields(t, dropSettings{gate: true}, 1) })
 }
 
+// Package keep decides by the managedFields of a live read which fields it may overwrite, so only the
+// cache may ask the server to omit them.
+func TestLiveReadsStillAskForManagedFields(t *testing.T) {
+	setDropGate(t, true)
+	synctest.Test(t, func(t *testing.T) {
+		server := servertest.New()
+		server.Put(configMap("a", "one"))
+		config := server.Config()
+		reflect.ValueOf(config).Elem().FieldByName("DropManagedFields").SetBool(true)
+		r := startWithConfig(t, server, config, cache.Options{})
+		live, err := client.New(config, client.Options{Mapper: server.Mapper()})
+		r.must(err)
+
+		r.must(r.cache.Get(t.Context(), key("a", "one"), &corev1.ConfigMap{}))
+		r.must(live.Get(t.Context(), key("a", "one"), &corev1.ConfigMap{}))
+
+		expect.Equal(t, "number of requests", len(server.Requests()), 2)
+		for _, req := range server.Requests() {
+			asksToDrop := strings.Contains(req.Header.Get("Accept"), "drop=metadata.managedFields")
+			expect.Equal(t, req.String()+" asks to drop them", asksToDrop, req.Verb == servertest.Watch)
+		}
+	})
+}
+
+// setDropGate sets the feature gate of DropManagedFields, or skips the test if client-go lacks it.
+func setDropGate(t *testing.T, enabled bool) {
+	if _, exists := reflect.TypeFor[rest.Config]().FieldByName("DropManagedFields"); !exists {
+		t.Skip("needs client-go v0.38: run it with .ci/next")
+	}
+	featuretesting.SetFeatureDuringTest(t, "ManagedFieldsOptOutClient", enabled)
+}
+
 type dropSettings struct{ field, gate bool }
 
 // checkManagedFields checks how many managers a cached pod has, in every way of caching it.
 func checkManagedFields(t *testing.T, settings dropSettings, wantManagers int) {
-	if _, exists := reflect.TypeFor[rest.Config]().FieldByName("DropManagedFields"); !exists {
-		t.Skip("needs client-go v0.38: run it with .ci/next")
-	}
-	featuretesting.SetFeatureDuringTest(t, "ManagedFieldsOptOutClient", settings.gate)
+	setDropGate(t, settings.gate)
 
 	type testCase struct {
 		example     client.Object

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/internal/dropfields"
 	"github.com/wherry-dev/wherry/internal/restmapping"
 )
 
@@ -110,6 +111,7 @@ func (r *resourceCache) add(kind schema.GroupVersionKind, mapping *meta.RESTMapp
 	}
 	config := rest.CopyConfig(r.config)
 	config.GroupVersion = new(kind.GroupVersion())
+	dropfields.Disable(config) // package keep needs managedFields from live reads to spare the fields of others
 	var err error
 	if found.client, err = rest.RESTClientForConfigAndClient(config, r.httpClient); err != nil {
 		return nil, fmt.Errorf("create the REST client of %s: %w", kind, err)
