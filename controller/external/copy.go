@@ -25,6 +25,8 @@ func clone[R Resource](resource R) (R, error) {
 	if err := unshareFields(value); err != nil {
 		return copied, fmt.Errorf("copy the resource: %w", err)
 	}
+
+	*copied.identity() = *resource.identity() // it may be part of a type whose JSON omits it
 	return copied, nil
 }
 

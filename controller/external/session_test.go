@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -305,7 +306,16 @@ func TestCreationIsSentOnceAfterAReset(t *testing.T) {
 
 // resetEachStream serves HTTP/2 on conn, and answers each request with a PROTOCOL_ERROR.
 func resetEachStream(conn net.Conn, requests *atomic.Int32) {
-	const headersFrame, resetFrame, settingsFrame, protocolError = 1, 3, 4, 1
+	const resetFrame, protocolError = 3, 1
+	answerEachStream(conn, func(stream []byte) []byte {
+		requests.Add(1)
+		return slices.Concat([]byte{0, 0, 4, resetFrame, 0}, stream, []byte{0, 0, 0, protocolError})
+	})
+}
+
+// answerEachStream serves HTTP/2 on conn, and answers each request with the frame that answer returns.
+func answerEachStream(conn net.Conn, answer func(stream []byte) []byte) {
+	const headersFrame, settingsFrame = 1, 4
 	defer func() { _ = conn.Close() }()
 
 	// After an error, the next read fails too.
@@ -321,9 +331,7 @@ func resetEachStream(conn net.Conn, requests *atomic.Int32) {
 		_, _ = in.Discard(int(header[1])<<8 | int(header[2]))
 
 		if header[3] == headersFrame {
-			requests.Add(1)
-			reset := append([]byte{0, 0, 4, resetFrame, 0}, header[5:]...)
-			_, _ = conn.Write(append(reset, 0, 0, 0, protocolError))
+			_, _ = conn.Write(answer(header[5:]))
 			_ = conn.SetReadDeadline(time.Now().Add(time.Second))
 		}
 	}
