@@ -4,6 +4,7 @@
 package keep_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,8 +12,11 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
@@ -96,6 +100,114 @@ func TestSurvivingClaimsAreNoticedAfterAFailedRead(t *testing.T) {
 			f.wantLost(apply(liveClient), "/login is missing")
 		})
 	}
+}
+
+// The call itself grants the access to Secrets and PVCs, for which the ConfigMap "binding" stands. The
+// denied list must be repeated before the StatefulSet is created, because no later call looks for
+// surviving claims.
+func TestSurvivingClaimsAreNoticedOnceTheCallHasGrantedItselfAccess(t *testing.T) {
+	for name, test := range map[string]struct{ keepGoing, reversed bool }{
+		"ordinary":                {},
+		"KeepGoing":               {keepGoing: true},
+		"the password comes last": {reversed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.runBroker()
+			f.lose(f.password("login"))
+			f.succeedSite()
+			c := f.clientNeedingBindingForData()
+			set := childSet(&corev1.ConfigMapList{}, &corev1.SecretList{}, &appsv1.StatefulSetList{})
+			set.KeepGoing = test.keepGoing
+
+			for range 2 {
+				children := f.withPassword(f.broker(3, "db:1"))
+				if test.reversed {
+					slices.Reverse(children)
+				}
+				err := f.reconcileSet(c, set, slices.Insert(children, 0, client.Object(f.configMap("binding", "x")))...)
+
+				f.wantLost(err, "/login is missing")
+				f.wantGone(f.password("login"))
+			}
+		})
+	}
+}
+
+// clientNeedingBindingForData returns a client that may neither get Secrets nor list PVCs until the
+// ConfigMap "binding" exists.
+func (f *fixture) clientNeedingBindingForData() client.Client {
+	isDenied := func() bool { return !f.exists(f.configMap("binding", "")) }
+	denial := apierrors.NewForbidden(corev1.Resource("data"), "", errors.New("no role allows it"))
+	return f.interceptedClient(interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+			if _, isSecret := obj.(*corev1.Secret); isSecret && isDenied() {
+				return denial
+			}
+			return c.Get(ctx, key, obj, opts...)
+		},
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+			if generic, ok := list.(*unstructured.UnstructuredList); ok && generic.GetKind() == "PersistentVolumeClaimList" && isDenied() {
+				return denial
+			}
+			return c.List(ctx, list, opts...)
+		},
+	})
+}
+
+// passwordSet is the set in which an earlier release of the operator has applied the password.
+var passwordSet = keep.Children{FieldOwner: "passwords", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+
+// runBrokerWithSeparatePassword is like runBroker, but applies the password in passwordSet.
+func (f *fixture) runBrokerWithSeparatePassword() {
+	f.Helper()
+	f.must(f.reconcileSet(liveClient, passwordSet, retained(f.password("login"))), f.reconcileBroker(f.broker(3, "db:1")))
+	for ordinal := range 3 {
+		f.create(f.claim(ordinal))
+	}
+}
+
+func TestLostPasswordStaysLostWhenItMovesToTheStatefulSetsCall(t *testing.T) {
+	for name, prepare := range map[string]func(*fixture){
+		"the StatefulSet runs":        func(*fixture) {},
+		"only its claims are left":    func(f *fixture) { f.delete(f.broker(3, "")) },
+		"the owner has no annotation": (*fixture).replaceSite,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.runBrokerWithSeparatePassword()
+			f.lose(f.password("login"))
+			f.wantLost(f.reconcileSet(liveClient, passwordSet, retained(f.password("login"))), "/login is missing")
+			prepare(f)
+			apply := func() error { return f.reconcileBroker(f.withPassword(f.broker(3, "db:1"))...) }
+
+			f.wantLost(apply(), "/login is missing")
+			err := apply()
+			f.wantLost(err, "/login is missing")
+			f.wantGone(f.password("login"))
+
+			f.giveUp(err)
+			f.must(apply(), apply())
+		})
+	}
+}
+
+func TestPasswordOfAnotherSetStallsNobodyWithoutALoss(t *testing.T) {
+	t.Run("it moves while it exists, and another one is added", func(t *testing.T) {
+		f := newFixture(t)
+		f.runBrokerWithSeparatePassword()
+
+		f.must(f.reconcileBroker(append(f.withPassword(f.broker(3, "db:1")), retained(f.password("admin")))...))
+	})
+
+	// This is also how a second cluster looks to an operator that has one set for each cluster.
+	t.Run("the StatefulSet has no data yet", func(t *testing.T) {
+		f := newFixture(t)
+		f.must(f.reconcileSet(liveClient, passwordSet, retained(f.password("login"))))
+		f.lose(f.password("login"))
+
+		f.must(f.reconcileBroker(f.withPassword(f.broker(3, "db:1"))...))
+	})
 }
 
 func TestClaimsThatNeedNoOldPasswordStallNobody(t *testing.T) {

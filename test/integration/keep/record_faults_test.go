@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -46,18 +47,61 @@ func TestRebuiltStatusKeepsTheTimeOfTheRecord(t *testing.T) {
 	f.wantUnchanged(before)
 }
 
+// useSiteWithLimitedConditions replaces the fixture's Site with one whose CRD limits either the "types"
+// or the "number" of its conditions. It returns a client for that kind.
+func (f *fixture) useSiteWithLimitedConditions(limit string, config *rest.Config) client.Client {
+	f.Helper()
+	version, limited := schema.GroupVersion{Group: "limited.example.com", Version: limit}, runtime.NewScheme()
+	limited.AddKnownTypes(version, &Site{}, &SiteList{})
+	metav1.AddToGroupVersion(limited, version)
+	f.must(corev1.AddToScheme(limited))
+	c, err := client.New(config, client.Options{Scheme: limited, Mapper: liveClient.RESTMapper()})
+	f.must(err)
+	f.site = &Site{ObjectMeta: f.named("a")}
+	f.must(c.Create(f.Context(), f.site), f.runStatusWith(c, doNothing))
+	return c
+}
+
+func TestCRDWithoutRoomForTheRecordCostsNoIdleWrite(t *testing.T) {
+	for _, limit := range []string{"types", "number"} {
+		t.Run(limit, func(t *testing.T) {
+			f := newFixture(t)
+			var writes []int // of the status, for each reconcile
+			config := rest.CopyConfig(adminConfig)
+			config.Wrap(func(next http.RoundTripper) http.RoundTripper {
+				return observedTransport{next: next, observe: func(r *http.Request) {
+					if strings.HasSuffix(r.URL.Path, "/status") && len(writes) > 0 {
+						writes[len(writes)-1]++
+					}
+				}}
+			})
+			c := f.useSiteWithLimitedConditions(limit, config)
+			set := childSet(unstructuredList("unknown.example.com/v1", "ClusterList"))
+			reasons := []string{"First", "First", "First", "Second", "Second"}
+
+			f.must(f.reconcileTimes(len(reasons), func(ctx context.Context) error {
+				reason := reasons[len(writes)]
+				writes = append(writes, 0)
+				f.site = &Site{ObjectMeta: f.named("a")}
+				f.must(c.Get(ctx, client.ObjectKeyFromObject(f.site), f.site))
+				_, err := keep.Status(ctx, c, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
+					return ctrl.Result{}, errors.Join(set.Apply(ctx, c, site, keep.With(f.object(unknownYAML), keep.Retain)), keep.Waiting(reason, "wait"))
+				})
+				return err
+			})...)
+
+			// A real change is sent twice, first with the condition HasData and then without it.
+			expect.Equal(t, "writes of the status in each reconcile", writes, []int{2, 0, 0, 2, 0})
+			expect.Equal(t, "reason of Ready", f.readyCondition().Reason, "Second")
+		})
+	}
+}
+
 func TestCRDWithoutRoomForTheRecordStillReportsAWait(t *testing.T) {
 	for _, limit := range []string{"types", "number"} {
 		t.Run(limit, func(t *testing.T) {
 			f := newFixture(t)
-			version, limited := schema.GroupVersion{Group: "limited.example.com", Version: limit}, runtime.NewScheme()
-			limited.AddKnownTypes(version, &Site{}, &SiteList{})
-			metav1.AddToGroupVersion(limited, version)
-			f.must(corev1.AddToScheme(limited))
-			c, err := client.New(adminConfig, client.Options{Scheme: limited, Mapper: liveClient.RESTMapper()})
-			f.must(err)
-			f.site = &Site{ObjectMeta: f.named("a")}
-			f.must(c.Create(t.Context(), f.site), f.runStatusWith(c, doNothing))
+			c := f.useSiteWithLimitedConditions(limit, adminConfig)
 			reconcile := func() error {
 				err := f.runStatusWith(c, func(ctx context.Context, site *Site) error {
 					return errors.Join(dataSet.Apply(ctx, c, site, f.database("1")...), waitForPods(ctx, site))

@@ -39,7 +39,6 @@ func TestCustomResourceIsNotReplacedWithoutConsent(t *testing.T) {
 		rule  keep.Rule
 		want  string
 	}{
-		"database":            {child: postgresYAML, want: "would delete its data"},
 		"Disposable database": {child: postgresYAML, rule: keep.Disposable, want: "would delete its data"},
 		"unknown kind":        {child: unknownYAML, want: "keep.Disposable"},
 	} {
@@ -74,6 +73,11 @@ func TestKnownDatabaseNeedsARule(t *testing.T) {
 
 	f.create(f.object(postgresYAML))
 	f.wantStalled(f.reconcileStore(postgresYAML, keep.Adopt), "Refused", "keep.Retain")
+
+	f.must(f.reconcileStore(postgresYAML, keep.Adopt, keep.Disposable))
+	before := f.getStored(postgresYAML)
+	f.wantStalled(f.reconcileStore(postgresYAML.with("spec.size", "3")), "Refused", "keep.Retain")
+	f.wantUnchanged(before)
 
 	// With Retain, it survives being omitted.
 	f.must(f.reconcileStore(postgresYAML, keep.Adopt, keep.Retain))

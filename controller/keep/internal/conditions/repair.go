@@ -62,7 +62,7 @@ func RejectedFields(obj client.Object, writeErr error, oldStatus, newStatus json
 // whether it did. The annotations still have the record.
 func DropRejectedRecord(writeErr error, newStatus jsontree.Object) bool {
 	conditions, _ := newStatus["conditions"].([]any)
-	index := slices.IndexFunc(conditions, func(c any) bool { return jsontree.StringAt(c, "type") == names.HasData })
+	index := slices.IndexFunc(conditions, isRecord)
 	concernsRecord := func(cause metav1.StatusCause) bool {
 		field := strings.TrimPrefix(cause.Field, "status.")
 		return field == "conditions" || strings.HasPrefix(field, "conditions["+strconv.Itoa(index)+"]")

@@ -58,6 +58,23 @@ func (k key) read(text string) (entries []entry) {
 	return entries
 }
 
+// isInOtherSet reports whether text has an entry for a child in another set of k's owner.
+func (k key) isInOtherSet(text, child string) bool {
+	for word := range strings.FieldsSeq(text) {
+		rest, isOfOwner := strings.CutPrefix(word, k.namePrefix())
+		set, _, _ := strings.Cut(rest, ".")
+		if !isOfOwner || set == k.set {
+			continue
+		}
+
+		other := key{name: k.name, set: set}
+		if slices.ContainsFunc(other.read(word), func(e entry) bool { return e.child == child }) {
+			return true
+		}
+	}
+	return false
+}
+
 // write returns text with the given entries for k's set. It preserves the owner's other sets, and
 // drops what was copied from an owner with another name.
 func (k key) write(text string, entries []entry) string {
