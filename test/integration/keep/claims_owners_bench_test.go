@@ -22,6 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -80,9 +81,9 @@ func BenchmarkHeapOfPollingOwners(b *testing.B) {
 	operator.waitForReconciles(b, warmUp)
 
 	for b.Loop() {
-		heapBefore, requestsBefore := heapInUse(), operator.traffic.requests.Load()
+		heapBefore, requestsBefore := operator.heapAtRest(), operator.traffic.requests.Load()
 		operator.waitForReconciles(b, reconciles)
-		heapAfter := heapInUse()
+		heapAfter := operator.heapAtRest()
 
 		growth := float64(heapAfter-heapBefore) / reconciles
 		b.ReportMetric(float64(heapBefore), "heap-B-before")
@@ -133,7 +134,8 @@ type fleetOperator struct {
 	image      atomic.Pointer[string]
 	traffic    claimTraffic
 	reconciles atomic.Int64
-	images     sync.Map // the image that each Site has last applied with success, by name
+	images     sync.Map     // the image that each Site has last applied with success, by name
+	pause      sync.RWMutex // each reconcile holds it for reading
 	stop       func()
 }
 
@@ -162,7 +164,12 @@ func startFleetOperator(b *testing.B, namespace, image string) *fleetOperator {
 		return ctrl.Result{RequeueAfter: pollInterval}, err
 	})
 	harness.Must(b, ctrl.NewControllerManagedBy(mgr).For(&Site{}).TrackReads().
-		WithOptions(controller.Options{MaxConcurrentReconciles: 4, SkipNameValidation: new(true)}).Complete(reconciler))
+		WithOptions(controller.Options{MaxConcurrentReconciles: 4, SkipNameValidation: new(true)}).
+		Complete(reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+			o.pause.RLock()
+			defer o.pause.RUnlock()
+			return reconciler(ctx, req)
+		})))
 
 	ctx, cancel := context.WithCancel(b.Context())
 	var running sync.WaitGroup
@@ -177,6 +184,14 @@ func startFleetOperator(b *testing.B, namespace, image string) *fleetOperator {
 	}
 	b.Cleanup(o.stop)
 	return o
+}
+
+// heapAtRest returns the size of the heap while no reconcile runs. Otherwise, it would include the
+// garbage that the workers have made since the collection began.
+func (o *fleetOperator) heapAtRest() int64 {
+	o.pause.Lock()
+	defer o.pause.Unlock()
+	return heapInUse()
 }
 
 // waitForOwners waits until the given number of Sites have applied the current image.
