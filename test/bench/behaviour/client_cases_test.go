@@ -354,6 +354,16 @@ func deleteCases() []testCase {
 			configMap(t, ns, "a", nil)
 			o.note("error", c.DeleteAllOf(t.Context(), &corev1.ConfigMap{}, client.MatchingLabels{"nobody": "has"}))
 		}),
+		live("delete a cluster-scoped collection with a namespace", "DeleteAllOf refuses a namespace for a cluster-scoped kind",
+			func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
+				node := &corev1.Node{Name: ns, Labels: map[string]string{"case": ns}}
+				must(t, c.Create(t.Context(), node))
+				selected := client.MatchingLabels(node.Labels)
+				o.note("delete", c.DeleteAllOf(t.Context(), &corev1.Node{}, client.InNamespace(ns), selected))
+				o.note("get", c.Get(t.Context(), client.ObjectKeyFromObject(node), node))
+				o.note("with a namespaced client", client.NewNamespacedClient(c, ns).DeleteAllOf(t.Context(), &corev1.Node{}, selected))
+				o.note("get", c.Get(t.Context(), client.ObjectKeyFromObject(node), node))
+			}),
 		live("raw options are the caller's", "the object in Raw options is not changed", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 			raw := &metav1.ListOptions{LabelSelector: "a=b", Limit: 7}
 			o.note("error", c.List(t.Context(), &corev1.ConfigMapList{}, &client.ListOptions{Namespace: ns, Raw: raw}))

@@ -197,6 +197,12 @@ func fakeBasicCases() []testCase {
 			o.note("create", c.Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a"}}))
 			o.note("get", c.Get(ctx, types.NamespacedName{Name: "a"}, &corev1.Node{}))
 		}),
+		faked("delete a cluster-scoped collection with a namespace", "DeleteAllOf refuses a namespace for a cluster-scoped kind",
+			func(ctx context.Context, t *testing.T, o *outcome) {
+				c := newFake().WithObjects(&corev1.Node{Name: "a"}).Build()
+				o.note("delete", c.DeleteAllOf(ctx, &corev1.Node{}, client.InNamespace("ns")))
+				o.note("get", c.Get(ctx, types.NamespacedName{Name: "a"}, &corev1.Node{}))
+			}),
 		faked("patches", "", func(ctx context.Context, t *testing.T, o *outcome) {
 			cm := newConfigMap("ns", "a", nil)
 			c := newFake().WithObjects(cm).Build()

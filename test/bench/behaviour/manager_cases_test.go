@@ -17,6 +17,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -480,5 +481,42 @@ func electionCases() []testCase {
 			o.note("taken", taken)
 			o.note("start fails", err != nil && ctx.Err() == nil)
 		}},
+		{"manager", "the lease is lost during a shutdown", "the wait for runnables ends when the lease expires", loseLeaseDuringShutdown},
 	}
+}
+
+// loseLeaseDuringShutdown gives the lease to another holder while a runnable is stopping, which
+// takes it twice as long as the lease lasts.
+func loseLeaseDuringShutdown(t *testing.T, o *outcome) {
+	opts := ctrl.Options{Metrics: metricsserver.Options{BindAddress: "0"}, GracefulShutdownTimeout: new(timeout)}
+	election(t, &opts)
+	mgr, err := ctrl.NewManager(rest.CopyConfig(server), opts)
+	must(t, err)
+
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var calls counter
+	stopping := make(chan struct{})
+	must(t, mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+		stop()
+		<-ctx.Done()
+		close(stopping)
+		select {
+		case <-time.After(2 * *opts.LeaseDuration):
+			calls.add("finished")
+		case <-t.Context().Done():
+		}
+		return nil
+	})))
+	ended := make(chan error, 1)
+	go func() { ended <- mgr.Start(ctx) }()
+	o.note("stopping", startedSoon(t, stopping))
+
+	takeOver := []byte(`{"spec":{"holderIdentity":"another","leaseDurationSeconds":600}}`)
+	_, err = truth.CoordinationV1().Leases("default").
+		Patch(t.Context(), opts.LeaderElectionID, types.MergePatchType, takeOver, metav1.PatchOptions{})
+	must(t, err)
+
+	o.note("start", <-ended)
+	o.note("the runnable has finished", calls.of("finished") > 0)
 }

@@ -484,6 +484,13 @@ func serverCases() []testCase {
 			_, pattern := mgr.GetWebhookServer().WebhookMux().Handler(httptest.NewRequest(http.MethodPost, "/mine", nil))
 			o.note("/mine", pattern)
 		}),
+		hooked("builder: a path that is taken", "Complete fails if the path of its defaulter or validator is taken",
+			func(t *testing.T, o *outcome) {
+				mgr := idleManager(t)
+				for _, which := range []string{"first", "second"} {
+					o.note(which, ctrl.NewWebhookManagedBy(mgr, &corev1.ConfigMap{}).WithValidator(judge{saw: &sequence{}}).Complete())
+				}
+			}),
 		hooked("builder: a type that the scheme does not know", "", func(t *testing.T, o *outcome) {
 			o.note("refused", ctrl.NewWebhookManagedBy(idleManager(t), &foreign{}).Complete() != nil)
 		}),
