@@ -30,7 +30,7 @@ var watchFlag = gosource.Snippet{
 	Imports: map[string]string{"strings": "strings", "cache": origin.Root + "/cache"},
 	Code: `flags.Func("watch-namespaces", "The namespaces to work in, separated by commas. Default: all.", func(names string) error {
 	options.Cache.DefaultNamespaces = map[string]cache.Config{}
-	for _, name := range strings.Fields(strings.ReplaceAll(names, ",", " ")) {
+	for name := range strings.FieldsSeq(strings.ReplaceAll(names, ",", " ")) {
 		options.Cache.DefaultNamespaces[name] = cache.Config{}
 	}
 	return nil
