@@ -7,7 +7,6 @@ import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/hosted/api"
@@ -31,12 +30,10 @@ func mutate(_ context.Context, db *api.Database, desired *provider.Database) err
 }
 
 // setStatus shows the database in the status, and holds updates back while it is busy.
-func (r *Reconciler) setStatus(_ context.Context, db *api.Database, found *provider.Database) error {
+func setStatus(_ context.Context, db *api.Database, found *provider.Database) error {
 	// If the provider has shown the spec's size before, the difference is not due to a new spec.
 	if found.Gigabytes != db.Spec.Gigabytes && db.Status.Gigabytes == db.Spec.Gigabytes {
 		drifts.Inc()
-		r.events.Eventf(db, nil, corev1.EventTypeWarning, "Drift", "Resize",
-			"undoing a change to %d gigabytes", found.Gigabytes)
 	}
 
 	db.Status.ID, db.Status.Gigabytes = found.ID, found.Gigabytes

@@ -145,7 +145,13 @@ func TestDatabaseOfAnotherCluster(t *testing.T) {
 	t.Run("can be moved", func(t *testing.T) {
 		f := stall(t)
 		f.runCommandInStatus()
+		f.awaitReadyReason("PasswordMissing")
+		expect.Equal(t, "password without its Secret", f.fake.Databases()[0].Password, "theirs")
+
+		byHand := &corev1.Secret{Namespace: f.db.Namespace, Name: "shop-password", StringData: map[string]string{"password": "ours"}}
+		harness.Must(t, live.Create(t.Context(), byHand))
 		f.awaitReadyReason("Reconciled")
+		expect.Equal(t, "password", f.fake.Databases()[0].Password, "ours")
 
 		var kubeSystem corev1.Namespace
 		harness.Must(t, live.Get(t.Context(), client.ObjectKey{Name: "kube-system"}, &kubeSystem))
