@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [short, root, integration, tools, command, release, stock, next, lint]
+        part: [short, root, integration, tools, command, release, gitea, stock, next, lint]
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     env:

@@ -29,6 +29,9 @@ func Helm() error {
 // Kubectl adds a missing kubectl to PATH, as provide does.
 func Kubectl() error { return provide("kubectl", "kubernetes-client") }
 
+// Gitea adds a missing gitea to PATH, as provide does.
+func Gitea() error { return provide("gitea", "gitea=1.25.5") }
+
 // provide installs a missing program from conda-forge into the user's cache directory, and adds it
 // to PATH. Without micromamba it does nothing.
 func provide(program, condaPackage string) error {

@@ -36,6 +36,7 @@ func TestExamplesAreGenerated(t *testing.T) {
 	}{
 		{typesDir: "patterns/api", crdFile: "patterns/api/crds.yaml", loosen: acceptAnyCondition},
 		{typesDir: "hosted/api", crdFile: "hosted/api/crd.yaml", loosen: acceptAnyCondition},
+		{typesDir: "gitea/api", crdFile: "gitea/api/crds.yaml", loosen: func(crdNode) {}},
 		{typesDir: "database/reconciler", crdFile: "database/crd.yaml", loosen: acceptAnyConditionValues},
 	} {
 		t.Run(example.typesDir, func(t *testing.T) {

@@ -101,6 +101,8 @@ var table = []group{
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest},
 	// This is not in make test, because it would download many more modules.
 	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong, part: "tools"},
+	// Its tests install a missing Gitea with micromamba, and fail if they cannot.
+	{name: "An operator for Gitea", dir: "examples/gitea", packages: everything, in: inLong, part: "gitea"},
 
 	{
 		name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"},
