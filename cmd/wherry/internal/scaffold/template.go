@@ -25,6 +25,8 @@ const (
 
 	// templateRelease is the oldest Wherry on which the templates' code and tests are known to work.
 	templateRelease = "0.25.0"
+	// getRelease is the same for an external kind whose client has the method Get.
+	getRelease = "0.26.0"
 )
 
 // TemplateNames returns the values of the --template flag.
@@ -52,10 +54,14 @@ func (a AddKind) checkTemplate() error {
 // checkLibrary returns an error if the project's Wherry is too old for the template. If its release
 // is unknown, the check that compiles the new code still catches a missing function.
 func checkLibrary(ctx context.Context, p *project.Project, template string) error {
+	needed := templateRelease
+	if template == externalTemplate && !hasOtherFake(p) {
+		needed = getRelease
+	}
 	release := origin.UsedRelease(ctx, p.Files.Dir)
-	if release != "" && semver.Compare("v"+release, "v"+templateRelease) < 0 {
+	if release != "" && semver.Compare("v"+release, "v"+needed) < 0 {
 		return fmt.Errorf("the template %s needs Wherry %s or later, but this project uses %s: run wherry upgrade first",
-			template, templateRelease, release)
+			template, needed, release)
 	}
 
 	if template == externalTemplate {
