@@ -190,7 +190,7 @@ func startOperator() error {
 	if err != nil {
 		return err
 	}
-	operator = exec.Command(os.Args[0], "--provider-url="+proxyURL, "--cluster-name=test", "--provider-poll=1s")
+	operator = exec.Command(os.Args[0], "--provider-url="+proxyURL, "--cluster-name=test", "--provider-poll=2s")
 	operator.Env = append(os.Environ(), envOperator+"=true", "KUBECONFIG="+inWorkDir("kubeconfig"))
 	operator.Stdout, operator.Stderr = log, log
 	if _, err := operator.StdinPipe(); err != nil {
