@@ -13,7 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
-	"github.com/wherry-dev/wherry/controller/keep/internal/objectmeta"
+	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 	"github.com/wherry-dev/wherry/internal/denial"
 )
@@ -31,7 +31,7 @@ func Finalizer(ctx context.Context, c client.Client, obj client.Object, name str
 	}
 	switch own.OnReconcile() {
 	case finalizers.Add:
-		err := objectmeta.ChangeFinalizer(ctx, c, obj, name, controllerutil.AddFinalizer)
+		err := live.ChangeFinalizer(ctx, c, obj, name, controllerutil.AddFinalizer)
 		if denial.IsGone(err) {
 			return true, nil // the object is gone, and needs nothing
 		}
@@ -42,7 +42,7 @@ func Finalizer(ctx context.Context, c client.Client, obj client.Object, name str
 		if err := runCleanUp(obj, cleanUp); err != nil {
 			return true, err
 		}
-		if err := objectmeta.ChangeFinalizer(ctx, c, obj, name, controllerutil.RemoveFinalizer); denial.IgnoreGone(err) != nil {
+		if err := live.ChangeFinalizer(ctx, c, obj, name, controllerutil.RemoveFinalizer); denial.IgnoreGone(err) != nil {
 			return true, fmt.Errorf("remove finalizer %s: %w", name, err)
 		}
 	}

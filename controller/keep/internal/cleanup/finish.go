@@ -14,7 +14,6 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
-	"github.com/wherry-dev/wherry/controller/keep/internal/objectmeta"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 	"github.com/wherry-dev/wherry/internal/denial"
@@ -149,8 +148,8 @@ func (h *hold) cleanUpAndRecord(ctx context.Context, work Work) error {
 
 	// If the user has vanished in the meantime, the used object must still be released.
 	key, value := names.CleanedUpAnnotation(h.name), names.CleanedUpValue(h.user.GetUID())
-	err := denial.IgnoreGone(objectmeta.Annotate(ctx, h.client, h.user, key, value))
-	if objectmeta.IsDenied(err) {
+	err := denial.IgnoreGone(live.Annotate(ctx, h.client, h.user, key, value))
+	if live.IsDenied(err) {
 		log.FromContext(ctx).Info("An annotation was denied, so the end of the clean-up is recorded only in memory", "cause", err.Error())
 		err = nil
 	}

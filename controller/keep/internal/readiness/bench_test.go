@@ -42,7 +42,7 @@ func BenchmarkArgoCDExamples(b *testing.B) {
 		if !isReady {
 			needRule.Insert(kind)
 		}
-		if CheckWithoutGuesses(e.object) != nil {
+		if CheckStage(e.object) != nil {
 			holdStage.Insert(kind)
 		}
 	}

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package kinds
+package statefulset
 
 import (
 	"fmt"
@@ -61,8 +61,8 @@ spec:
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			old := parseYAML[StatefulSetFields](t, statefulSetYAML, tc.from)
-			desired := parseYAML[StatefulSetFields](t, statefulSetYAML, tc.to)
+			old := parseYAML[Fields](t, statefulSetYAML, tc.from)
+			desired := parseYAML[Fields](t, statefulSetYAML, tc.to)
 			status := "{phase: Bound, capacity: {storage: 2Gi}}"
 			if tc.pending {
 				status = "{phase: Pending}"
@@ -94,8 +94,8 @@ spec:
   ordinals: {start: 5}
   selector: {matchLabels: {app: db}}
   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: %s}}}}]`
-	old := parseYAML[StatefulSetFields](t, statefulSetYAML, "3Gi")
-	desired := parseYAML[StatefulSetFields](t, statefulSetYAML, "2Gi")
+	old := parseYAML[Fields](t, statefulSetYAML, "3Gi")
+	desired := parseYAML[Fields](t, statefulSetYAML, "2Gi")
 
 	const pending = "status: {phase: Pending}"
 	controlledBy := func(owner string) string {

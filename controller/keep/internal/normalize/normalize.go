@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package kinds
+package normalize
 
 import (
 	"cmp"
@@ -13,16 +13,17 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 )
 
-// Normalize prepares content, an object as decoded JSON, for being applied on every reconcile. Some
+// Object prepares content, an object as decoded JSON, for being applied on every reconcile. Some
 // things that work in a single Create cause trouble in a repeated server-side apply, such as
 // duplicate list items or a Job's TTL, so it rewrites or removes them. It changes only built-in
 // kinds.
 //
 // lostDefault names an environment variable whose default it had to remove, if there is one.
-func Normalize(kind schema.GroupKind, content jsontree.Object) (lostDefault string, err error) {
-	if !IsBuiltIn(kind) {
+func Object(kind schema.GroupKind, content jsontree.Object) (lostDefault string, err error) {
+	if !kinds.IsBuiltIn(kind) {
 		return "", nil
 	}
 
@@ -32,11 +33,11 @@ func Normalize(kind schema.GroupKind, content jsontree.Object) (lostDefault stri
 	}
 
 	switch kind {
-	case Job:
+	case kinds.Job:
 		// Drop the TTL. A finished Job is the only record that it has run, so if the TTL deleted it, the
 		// next apply would run it again.
-		unstructured.RemoveNestedField(content, "spec", JobTTL)
-	case Secret:
+		unstructured.RemoveNestedField(content, "spec", kinds.JobTTL)
+	case kinds.Secret:
 		err = moveStringData(content)
 	}
 	return lostDefault, err
@@ -55,7 +56,7 @@ func normalizeFields(object jsontree.Object) (lostDefault string) {
 				delete(object, name)
 			}
 		case jsontree.Object:
-			if !slices.Contains(MapFields, name) && name != "selector" { // a Service's selector is a map
+			if !slices.Contains(kinds.MapFields, name) && name != "selector" { // a Service's selector is a map
 				lostDefault = cmp.Or(lostDefault, normalizeFields(value))
 			}
 		case []any:
@@ -108,7 +109,7 @@ func isEmpty(name string, value any) bool {
 	case []any:
 		return len(value) == 0
 	case jsontree.Object:
-		return len(value) == 0 && slices.Contains(MapFields, name)
+		return len(value) == 0 && slices.Contains(kinds.MapFields, name)
 	}
 	return false
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package kinds
+package statefulset
 
 import (
 	"maps"
@@ -38,7 +38,7 @@ func MayRestartPods(before, after jsontree.Object) bool {
 }
 
 // claimNamed finds the template and the ordinal for which s would make a PVC with this name.
-func (s StatefulSetFields) claimNamed(name string) (template PVCFields, ordinal int, found bool) {
+func (s Fields) claimNamed(name string) (template PVCFields, ordinal int, found bool) {
 	for _, template := range s.Spec.Templates {
 		if ordinal, matches := s.ordinalOf(name, template.Metadata.Name); matches {
 			return template, ordinal, true
@@ -48,14 +48,14 @@ func (s StatefulSetFields) claimNamed(name string) (template PVCFields, ordinal 
 }
 
 // MakesName reports whether s would give this name to a claim, at any number of replicas.
-func (s StatefulSetFields) MakesName(name string) bool {
+func (s Fields) MakesName(name string) bool {
 	_, _, found := s.claimNamed(name)
 	return found
 }
 
 // MayHaveMade reports whether pvc looks as if s had made it. A PVC that a person has restored from a
 // snapshot does not, because its data source differs from the template's.
-func (s StatefulSetFields) MayHaveMade(pvc PVCFields) bool {
+func (s Fields) MayHaveMade(pvc PVCFields) bool {
 	template, _, found := s.claimNamed(pvc.Metadata.Name)
 	return found && s.selects(pvc) && pvc.sourceName() == template.sourceName()
 }
@@ -72,13 +72,13 @@ func (p PVCFields) sourceName() string {
 }
 
 // selects reports whether pvc has the selector's labels, which Kubernetes puts on every claim.
-func (s StatefulSetFields) selects(pvc PVCFields) bool {
+func (s Fields) selects(pvc PVCFields) bool {
 	return labels.SelectorFromValidatedSet(s.Spec.Selector.MatchLabels).Matches(labels.Set(pvc.Metadata.Labels))
 }
 
 // Inherits reports whether pvc is a claim that a member of s would use, and that was made before
 // its owner was created.
-func (s StatefulSetFields) Inherits(pvc PVCFields, ownerCreated metav1.Time) bool {
+func (s Fields) Inherits(pvc PVCFields, ownerCreated metav1.Time) bool {
 	// A pause or an autoscaler hides how many members there will be.
 	extraReplicas := 0
 	if ptr.Deref(s.Spec.Replicas, 0) == 0 {
@@ -112,7 +112,7 @@ func (p PVCFields) changedSpecFields(old PVCFields) (paths []string) {
 
 // TemplateChanges describes how the claim templates of desired differ from those of old. It
 // returns "" if they don't.
-func TemplateChanges(old, desired StatefulSetFields) string {
+func TemplateChanges(old, desired Fields) string {
 	var changes []string
 	for _, template := range desired.Spec.Templates {
 		name := template.Metadata.Name

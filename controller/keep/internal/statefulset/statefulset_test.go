@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package kinds
+package statefulset
 
 import (
 	"fmt"
@@ -57,8 +57,8 @@ func TestReplacementMayLeaveOutDefaultsAndOwnFields(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			const oldYAML = "{metadata: {managedFields: [%s]}, spec: {%s}}"
-			old := parseYAML[StatefulSetFields](t, oldYAML, tc.managedFields, tc.oldSpec)
-			replacement := parseYAML[StatefulSetFields](t, "{spec: {%s}}", tc.newSpec)
+			old := parseYAML[Fields](t, oldYAML, tc.managedFields, tc.oldSpec)
+			replacement := parseYAML[Fields](t, "{spec: {%s}}", tc.newSpec)
 
 			err := CheckReplacement("us", old, replacement)
 

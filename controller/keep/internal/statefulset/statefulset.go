@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package kinds
+package statefulset
 
 import (
 	"bytes"
@@ -19,9 +19,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// StatefulSetFields holds the fields of a StatefulSet that decide whether a replacement can take
+// Fields holds the fields of a StatefulSet that decide whether a replacement can take
 // over its pods and PVCs.
-type StatefulSetFields struct {
+type Fields struct {
 	Metadata metav1.ObjectMeta `json:"metadata"`
 	Spec     struct {
 		Replicas *int32 `json:"replicas"`
@@ -58,7 +58,7 @@ func (p PVCFields) immutablePart() corev1.PersistentVolumeClaimSpec {
 }
 
 // template returns the claim template with the given name, or the zero value if there is none.
-func (s StatefulSetFields) template(name string) PVCFields {
+func (s Fields) template(name string) PVCFields {
 	for _, template := range s.Spec.Templates {
 		if template.Metadata.Name == name {
 			return template
@@ -68,7 +68,7 @@ func (s StatefulSetFields) template(name string) PVCFields {
 }
 
 // managersOfOrdinals returns the field managers that have set the ordinals.
-func (s StatefulSetFields) managersOfOrdinals() (managers []string) {
+func (s Fields) managersOfOrdinals() (managers []string) {
 	for _, entry := range s.Metadata.ManagedFields {
 		if entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:ordinals"`)) {
 			managers = append(managers, entry.Manager)
@@ -85,7 +85,7 @@ func DeletesPVCs(manifest jsontree.Object) bool {
 // CheckReplacement checks that the StatefulSet old can be deleted and recreated as desired while
 // keeping its pods and PVCs. If not, it returns an error that tells the user what to do. fieldOwner
 // is the operator's field manager.
-func CheckReplacement(fieldOwner string, old, desired StatefulSetFields) error {
+func CheckReplacement(fieldOwner string, old, desired Fields) error {
 	scaledByOthers := desired.Spec.Replicas == nil && old.Spec.Replicas != nil && *old.Spec.Replicas != 1
 	oldStart := ptr.Deref(old.Spec.Ordinals.Start, 0)
 	// If only fieldOwner has set the start ordinal, a replacement may drop it, because an ordinary

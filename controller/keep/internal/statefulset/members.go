@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package kinds
+package statefulset
 
 import (
 	"fmt"
@@ -24,11 +24,11 @@ import (
 //
 // The ordinals begin at spec.ordinals.start if that is set.
 
-// DecodeStatefulSet returns the fields of a typed or unstructured StatefulSet.
-func DecodeStatefulSet(obj metav1.Object) (StatefulSetFields, error) {
-	var fields StatefulSetFields
+// Decode returns the fields of a typed or unstructured StatefulSet.
+func Decode(obj metav1.Object) (Fields, error) {
+	var fields Fields
 	if err := jsontree.Decode(obj, &fields); err != nil {
-		return StatefulSetFields{}, fmt.Errorf("the StatefulSet is malformed: %w", err)
+		return Fields{}, fmt.Errorf("the StatefulSet is malformed: %w", err)
 	}
 	return fields, nil
 }
@@ -44,7 +44,7 @@ type Claim struct {
 
 // ClaimsAmong returns those of pvcs that are claims of the pods that s asks for. That excludes the
 // claims that are left from scaling down.
-func (s StatefulSetFields) ClaimsAmong(pvcs []PVCFields) []Claim {
+func (s Fields) ClaimsAmong(pvcs []PVCFields) []Claim {
 	var claims []Claim
 	for _, pvc := range pvcs {
 		template, ordinal, found := s.claimNamed(pvc.Metadata.Name)
@@ -57,12 +57,12 @@ func (s StatefulSetFields) ClaimsAmong(pvcs []PVCFields) []Claim {
 }
 
 // ClaimCount returns how many claims s has once all its pods have been created.
-func (s StatefulSetFields) ClaimCount() int {
+func (s Fields) ClaimCount() int {
 	return int(ptr.Deref(s.Spec.Replicas, 1)) * len(s.Spec.Templates)
 }
 
 // FirstClaimNames returns the names of the claims of s's first pod.
-func (s StatefulSetFields) FirstClaimNames() []string {
+func (s Fields) FirstClaimNames() []string {
 	var names []string
 	for _, template := range s.Spec.Templates {
 		names = append(names, fmt.Sprintf("%s-%s-%d", template.Metadata.Name, s.Metadata.Name, ptr.Deref(s.Spec.Ordinals.Start, 0)))
@@ -72,13 +72,13 @@ func (s StatefulSetFields) FirstClaimNames() []string {
 
 // StillNeeds reports whether s has a use for a claim of an earlier version of s. A StatefulSet with 0
 // replicas is only paused, so it needs them all.
-func (s StatefulSetFields) StillNeeds(claim Claim) bool {
+func (s Fields) StillNeeds(claim Claim) bool {
 	return ptr.Deref(s.Spec.Replicas, 1) == 0 || s.hasReplica(claim.ordinal, 0)
 }
 
 // HasUndersizedPVC reports whether one of pvcs has the name of a claim of s, at any number of
 // replicas, and requests less storage than its template.
-func (s StatefulSetFields) HasUndersizedPVC(pvcs []PVCFields) bool {
+func (s Fields) HasUndersizedPVC(pvcs []PVCFields) bool {
 	return slices.ContainsFunc(pvcs, func(pvc PVCFields) bool {
 		template, _, found := s.claimNamed(pvc.Metadata.Name)
 		return found && new(pvc.Size()).Cmp(template.Size()) < 0
