@@ -78,6 +78,10 @@ func TestHealthOfElasticsearch(t *testing.T) {
 
 		"phase: ApplyingChanges, health: unknown": ownerWaits,
 		"phase: ApplyingChanges":                  ownerWaits,
+
+		// Its operator has rejected a change, so the pods still need their old configuration.
+		"phase: Invalid, health: green": ownerWaits,
+		"phase: Invalid, health: red":   ownerWaits,
 	})
 }
 
@@ -120,7 +124,8 @@ func TestHealthOfCloudNativePGsDatabase(t *testing.T) {
 }
 
 func TestHealthOfInnoDBCluster(t *testing.T) {
-	checkEffects(t, "mysql.oracle.com/v2 InnoDBCluster", "", map[string]string{
+	// Crunchy has a list under the same name as this number.
+	checkEffects(t, "mysql.oracle.com/v2 InnoDBCluster", "instances: 3", map[string]string{
 		"cluster: {status: ONLINE}":           ownerIsReady,
 		"cluster: {status: ONLINE_PARTIAL}":   ownerWorksOn,
 		"cluster: {status: ONLINE_UNCERTAIN}": ownerWorksOn,
@@ -175,4 +180,15 @@ func TestRulesOverrideTheHealthOfAKnownKind(t *testing.T) {
 
 	expect.Equal(t, "with ReadyWhen", effectOnOwner(keep.With(red, keep.ReadyWhen("status.phase=Ready"))), ownerIsReady)
 	expect.Equal(t, "with NoStatus", effectOnOwner(keep.With(red, keep.NoStatus)), ownerIsReady)
+}
+
+// Like Ready=False, these speak of the whole object, so a part that is ready does not show that it serves.
+func TestChildThatCallsItselfNotReadyHoldsBackAStage(t *testing.T) {
+	checkEffects(t, "example.com/v1 Database", "", map[string]string{
+		"ready: false, " + conditionsYAML("SecretReady=True"):        ownerWaits,
+		"readyToUse: false, " + conditionsYAML("SourceReady=True"):   ownerWaits,
+		"readyToUse: false, phase: Bound":                            ownerWaits,
+		conditionsYAML("ready=False", "StorageReady=True"):           ownerWaits,
+		"healthy: false, " + conditionsYAML("ClusterAvailable=True"): ownerWorksOn,
+	})
 }
