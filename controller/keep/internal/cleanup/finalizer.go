@@ -12,50 +12,86 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
-	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 	"github.com/wherry-dev/wherry/internal/denial"
 )
 
-// Finalizer implements keep.Finalizer.
+// Finalizer implements keep.Finalizer, which makes sure that cleanUp runs before obj disappears. A
+// reconciler calls it at the start of every reconcile:
+//
+//	done, err := keep.Finalizer(ctx, c, db, "example.com/cleanup", dropDatabase)
+//	if done {
+//		return err
+//	}
+//	// It is now safe to create what dropDatabase deletes.
+//
+// Over the life of an object, the calls go through four stages:
+//
+//  1. The object is new, so Finalizer adds the finalizer.
+//  2. The object has the finalizer, and there is nothing to do.
+//  3. The object is terminating, so Finalizer calls cleanUp, and removes the finalizer if that succeeds.
+//  4. Other finalizers keep the object around for a while, and again there is nothing to do.
+//
+// done tells the reconciler to stop. It is false only if obj has the finalizer and is not terminating,
+// because in any other case, nothing would clean up what the reconciler goes on to create.
 func Finalizer(ctx context.Context, c client.Client, obj client.Object, name string, cleanUp func() error) (done bool, err error) {
 	if apiutil.IsNil(obj) || name == "" || cleanUp == nil {
 		return true, errors.New(`keep.Finalizer needs an object, a name such as "example.com/cleanup", and a function that cleans up`)
 	}
 
+	// If a deletion hangs, keep.Status uses this record to name a finalizer that the reconciler skips.
 	running.For(ctx, obj).Finalizers.Add(name)
-	own := finalizers.Own{
-		Deleting:     obj.GetDeletionTimestamp() != nil,
-		HasFinalizer: controllerutil.ContainsFinalizer(obj, name),
+
+	state := reconciledState{
+		isTerminating: obj.GetDeletionTimestamp() != nil,
+		hasFinalizer:  controllerutil.ContainsFinalizer(obj, name),
 	}
-	switch own.OnReconcile() {
-	case finalizers.Add:
-		err := live.ChangeFinalizer(ctx, c, obj, name, controllerutil.AddFinalizer)
-		if denial.IsGone(err) {
-			return true, nil // the object is gone, and needs nothing
-		}
-		if err != nil {
-			return true, fmt.Errorf("add finalizer %s: %w", name, err)
-		}
-	case finalizers.CleanUp:
-		if err := runCleanUp(obj, cleanUp); err != nil {
-			return true, err
-		}
-		if err := live.ChangeFinalizer(ctx, c, obj, name, controllerutil.RemoveFinalizer); denial.IgnoreGone(err) != nil {
-			return true, fmt.Errorf("remove finalizer %s: %w", name, err)
-		}
+	switch state.nextAction() {
+	case actionAdd: // stage 1
+		return addFinalizer(ctx, c, obj, name)
+	case actionKeep: // stage 2
+		return false, nil
+	case actionCleanUp: // stage 3
+		return true, cleanUpAndRemoveFinalizer(ctx, c, obj, name, cleanUp)
+	default: // stage 4
+		return true, nil
 	}
-	return own.Deleting, nil
 }
 
-// cleanUps holds the ID of each object whose clean-up is running. It is global because a
-// clean-up function takes no context that could carry this information.
+// addFinalizer patches obj to add the named finalizer. Its results are those of Finalizer.
+func addFinalizer(ctx context.Context, c client.Client, obj client.Object, name string) (done bool, err error) {
+	err = live.ChangeFinalizer(ctx, c, obj, name, controllerutil.AddFinalizer)
+	if denial.IsGone(err) {
+		return true, nil // obj has been deleted since it was read, so there is nothing to reconcile
+	}
+	if err != nil {
+		return true, fmt.Errorf("add finalizer %s: %w", name, err)
+	}
+	return false, nil
+}
+
+// cleanUpAndRemoveFinalizer calls cleanUp, and then patches obj to remove the named finalizer. If
+// either fails, the finalizer stays, so that the next reconcile repeats both.
+func cleanUpAndRemoveFinalizer(ctx context.Context, c client.Client, obj client.Object, name string, cleanUp func() error) error {
+	if err := runCleanUp(obj, cleanUp); err != nil {
+		return err
+	}
+
+	err := live.ChangeFinalizer(ctx, c, obj, name, controllerutil.RemoveFinalizer)
+	if err != nil && !denial.IsGone(err) {
+		return fmt.Errorf("remove finalizer %s: %w", name, err)
+	}
+	return nil
+}
+
+// cleanUps is the set of objects whose cleanup function is running, keyed by running.ObjectID. It is
+// global because a cleanup function takes no context that could carry this information.
 var cleanUps sync.Map
 
-// runCleanUp calls cleanUp with obj registered in cleanUps, which allows keep.Children to create
-// children for obj even though it is being deleted.
+// runCleanUp calls cleanUp, and makes IsRunning true for obj during the call.
 func runCleanUp(obj client.Object, cleanUp func() error) error {
+	// A cleanup may itself call Finalizer for obj. Only the outermost call removes the entry.
 	id := running.IDOf(obj)
 	if _, isNested := cleanUps.LoadOrStore(id, true); !isNested {
 		defer cleanUps.Delete(id)
@@ -63,86 +99,9 @@ func runCleanUp(obj client.Object, cleanUp func() error) error {
 	return cleanUp()
 }
 
-// IsRunning reports whether the cleanup of one of obj's finalizers is running.
+// IsRunning reports whether the cleanup of one of obj's finalizers is running. keep.Children normally
+// creates no children for a terminating owner, but makes an exception then, as for a final backup Job.
 func IsRunning(obj client.Object) bool {
-	_, running := cleanUps.Load(running.IDOf(obj))
-	return running
+	_, isRunning := cleanUps.Load(running.IDOf(obj))
+	return isRunning
 }
-
-// Work is the cleanup that needs the used object.
-type Work struct {
-	Run func() error
-
-	// Only External knows what its cleanup would delete, and sets these two.
-	MayLeak     func() bool   // reports whether skipping Run could leave something behind
-	HowToGiveUp func() string // returns the end of a status message
-}
-
-// isOpaque reports whether Run is the program's own function, which may do anything.
-func (w Work) isOpaque() bool { return w.MayLeak == nil }
-
-// isNeeded reports whether a deletion must wait if Run cannot be called.
-func (w Work) isNeeded() bool { return w.isOpaque() || w.MayLeak() }
-
-// Using implements keep.FinalizerUsing and keep.External.FinalizerUsing.
-func Using(
-	ctx context.Context, c client.Client, obj client.Object, name string, used client.Object, work Work,
-) (done bool, err error) {
-	if apiutil.IsNil(obj) || apiutil.IsNil(used) || work.Run == nil {
-		return true, errors.New("keep.FinalizerUsing needs an object, the object that it uses, and a function that cleans up")
-	}
-
-	h, err := newHold(c, obj, name, used)
-	if err != nil {
-		return true, fmt.Errorf("keep.FinalizerUsing: %w", err)
-	}
-
-	// Read the used object even if this finalizer's clean-up has finished, because the clean-up of
-	// another finalizer may need it.
-	isFinished := obj.GetDeletionTimestamp() != nil && !controllerutil.ContainsFinalizer(obj, name)
-	if isFinished {
-		err := h.readForLaterCalls(ctx, work)
-		if err != nil {
-			return true, err
-		}
-	}
-
-	if obj.GetDeletionTimestamp() == nil && !controllerutil.ContainsFinalizer(obj, name) {
-		// A user without its own finalizer holds nothing yet, so there is nothing to search for.
-		h.claimNothingIfUnknown(true)
-
-		// Nothing can have been created without the used object, so a finalizer would only block the
-		// deletion. A user that has held one has merely lost its finalizer, as with kubectl replace.
-		if claim, _ := h.claim(); work.isOpaque() && claim.Share.Name == "" {
-			if _, err := h.inspect(ctx); err != nil {
-				return true, err
-			}
-		}
-	}
-
-	// Finalizer adds obj's own finalizer before the used object receives one, and removes it only
-	// after the used object is released. That way, obj is still around to do the releasing.
-	done, err = Finalizer(ctx, c, obj, name, func() error {
-		err := h.finish(ctx, work)
-		if err != nil {
-			h.track(ctx)
-		}
-		return err
-	})
-	if done {
-		if err == nil {
-			inUse.Claims.Forget(h.id)
-			inUse.Cleanups.NoteLeft(h.id)
-		}
-		return true, err
-	}
-
-	err = h.take(ctx)
-	return err != nil, err
-}
-
-// inUse remembers which object each FinalizerUsing call asked for. The finalizer alone cannot show
-// this, because a copy of a Secret carries it too, and a shared one names no user. A label on the
-// reconciled object won't do either, because operators copy labels into selectors and pod templates.
-// It is global because the reconciles of all users share it with the controller of ReleaseAbandoned.
-var inUse = finalizers.NewMemory()

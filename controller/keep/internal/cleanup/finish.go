@@ -7,201 +7,199 @@ import (
 	"context"
 	"slices"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
-	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
-	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 	"github.com/wherry-dev/wherry/internal/denial"
 )
 
-// finish reads the used object, runs the cleanup, and then releases all objects that the user holds.
-// If there is no object to use, it returns Stalled, unless the cleanup is not needed.
-func (h *hold) finish(ctx context.Context, work Work) error {
-	inUse.Forget(h.id)
-	found, others, err := h.readForCleanUp(ctx)
+// This file handles the deletion of an object whose cleanup depends on another one. For example,
+// dropping a Database (d.user) needs the password in a Secret (d.used). A finalizer has kept the Secret
+// from being deleted: either a "used-by" finalizer that names this Database, or a "shared" one that
+// stands for many. Once the Database is terminating, cleanUpAndRelease takes these steps:
+//
+//  1. Read the Secret. If it does not exist, fall back to one that the Database used before.
+//  2. Run the cleanup. Without any Secret, wait for one, unless there is nothing to clean up.
+//  3. Record the success in an annotation on the Database.
+//  4. Release the Secret, and any previous ones, by removing the finalizer.
+//
+// The caller then removes the Database's own finalizer. If that fails, the next reconcile starts again
+// at step 1, and the released Secret may be gone by then. Step 3 keeps it from waiting forever.
+
+// cleanUpAndRelease takes steps 1 to 4.
+func (d *dependency) cleanUpAndRelease(ctx context.Context, work Work) error {
+	// Step 1 may choose another object than the last reconcile did. Until then, keep.ReleaseAbandoned
+	// must not take any of them for an unused copy.
+	d.forgetReference()
+
+	found, err := d.findObjectsForCleanup(ctx)
 	if err != nil {
 		return err
 	}
-
-	calls := &running.For(ctx, h.user).Finalizers
-	earlier := calls.Unread.Load()
-	ending := finalizers.Ending{
-		CleanedUp:    h.isRecordedAsCleanedUp() || inUse.Cleanups.Of(h.id) == finalizers.Succeeded,
-		Exists:       found,
-		EarlierLacks: earlier != nil,
-		Needed:       work.isNeeded(),
-	}
-	switch ending.OnFinish() {
-	case finalizers.CleanUp:
-		if err := h.cleanUpAndRecord(ctx, work); err != nil {
-			return err
-		}
-	case finalizers.Wait:
-		if found {
-			return h.errEarlierMissing(earlier, work)
-		}
-		if work.isOpaque() {
-			calls.Unread.CompareAndSwap(nil, h.missing()) // in case the reconciler carries on despite the error
-		}
-		return outcome.Stalled(names.ReasonMissing(h.kind.Kind), "the cleanup cannot run, because %s does not exist; create it again, or %s",
-			h.missing(), h.howToGiveUp(work))
-	case finalizers.Skip:
-		log.FromContext(ctx).Info("Skipped the clean-up, because what it uses does not exist",
-			"kind", h.kind.Kind, "used", h.used.GetName())
+	if err := d.cleanUpIfPossible(ctx, work, found.usedExists); err != nil {
+		return err
 	}
 
-	if found {
-		others = append(others, h.used)
+	// Stop counting as a user before release looks for other users. Otherwise, two that leave together
+	// would each leave the shared finalizer to the other.
+	d.rememberUserIsLeaving()
+	if found.usedExists {
+		return d.release(ctx, append(found.previous, d.used))
 	}
-	// Give up the claim before looking for other users, so that two users that leave together don't
-	// each leave the shared finalizer to the other.
-	inUse.Claims.Set(h.id, h.used.GetNamespace(), finalizers.Claim{})
-	return h.release(ctx, others)
+	return d.release(ctx, found.previous)
 }
 
-// readForCleanUp fills h.used with the object that the cleanup should use, if there is one. It also
-// returns the other objects that the user may hold.
-func (h *hold) readForCleanUp(ctx context.Context) (found bool, others []client.Object, err error) {
-	claim, isKnown := h.claim()
-	found, err = h.read(ctx, h.used.GetName())
-	switch {
-	case err != nil:
-		return false, nil, err
-	case found && !isKnown && h.hasNamed(h.used):
-		// The object got this finalizer only after all others had lost it.
-	case found:
-		others, err = h.findOthers(ctx)
-	default:
-		others, err = h.listOthers(ctx)
-	}
+// cleanupObjects is the result of step 1.
+type cleanupObjects struct {
+	usedExists bool            // d.used has been filled in with an object for the cleanup
+	previous   []client.Object // the other objects that step 4 must release
+}
+
+// findObjectsForCleanup takes step 1.
+func (d *dependency) findObjectsForCleanup(ctx context.Context) (cleanupObjects, error) {
+	remembered := d.recallProtection()
+	exists, err := d.readIntoUsed(ctx, d.used.GetName())
 	if err != nil {
-		return false, nil, err
+		return cleanupObjects{}, err
+	}
+	if !exists {
+		return d.fallBackToPrevious(ctx, remembered.object.name)
 	}
 
-	if found {
-		h.claimUsed(len(others) == 0)
-		return true, others, nil
+	// After a restart, nothing is remembered, but the used-by finalizer shows that a search is needless,
+	// because an object gets that finalizer only after all previous ones have lost it.
+	var previous []client.Object
+	if remembered.isKnown || !d.hasUsedByFinalizer(d.used) {
+		previous, err = d.findPrevious(ctx)
+		if err != nil {
+			return cleanupObjects{}, err
+		}
 	}
 
-	// The user now names a Secret that does not exist, so fall back to the one that it named before.
-	// Of those with its finalizer, that is usually the oldest, and the rest are copies. A shared
-	// finalizer alone is no evidence, because that Secret may belong to another account.
-	h.claimNothingIfUnknown(false)
-	earlier := slices.DeleteFunc(slices.Clone(others), func(obj client.Object) bool {
-		return !h.hasNamed(obj) && obj.GetName() != claim.Share.Name
-	})
-	if len(earlier) == 0 {
-		return false, others, nil
+	// The cleanup may take many reconciles, and other users must leave the shared finalizer until then.
+	d.rememberUsedIsProtected(previous)
+	return cleanupObjects{usedExists: true, previous: previous}, nil
+}
+
+// fallBackToPrevious handles a user that names an object that does not exist, as after a bad edit. It
+// reads the object that the user named before into d.used, if there is one. lastUsed is the name of that
+// object if this process remembers it, and otherwise empty.
+func (d *dependency) fallBackToPrevious(ctx context.Context, lastUsed string) (cleanupObjects, error) {
+	previous, err := d.listPrevious(ctx)
+	if err != nil {
+		return cleanupObjects{}, err
+	}
+	d.rememberNoUsedObjectIfUnknown() // or the user would count as relying on every shared finalizer
+
+	// A shared finalizer alone is no evidence, because that Secret may belong to another account.
+	var candidates []client.Object
+	for _, obj := range previous {
+		if d.hasUsedByFinalizer(obj) || obj.GetName() == lastUsed {
+			candidates = append(candidates, obj)
+		}
+	}
+	if len(candidates) == 0 {
+		return cleanupObjects{previous: previous}, nil
 	}
 
-	original := slices.MinFunc(earlier, byAge)
+	// A copy of a Secret carries its finalizers too, and the original is usually the oldest.
+	oldest := slices.MinFunc(candidates, compareCreationTimes)
 	log.FromContext(ctx).Info("The clean-up uses the oldest object with its finalizer, because the named one does not exist",
-		"kind", h.kind.Kind, "missing", h.used.GetName(), "used", original.GetName())
-	found, err = h.read(ctx, original.GetName())
-	return found, slices.DeleteFunc(others, func(obj client.Object) bool { return obj == original }), err
-}
-
-// errEarlierMissing returns the error for a cleanup that may also need the used object of an earlier
-// call, which is missing.
-func (h *hold) errEarlierMissing(earlier *finalizers.Missing, work Work) error {
-	command := h.target().Annotate(names.CleanedUpAnnotation(earlier.Finalizer), names.CleanedUpValue(h.user.GetUID()))
-	return outcome.Stalled(names.ReasonMissing(earlier.Kind), "the cleanup for %s waits, because %s does not exist; create it again; "+
-		"or, if only the cleanup for %s needs it, run: %s; or %s",
-		h.name, earlier, earlier.Finalizer, command, h.howToGiveUp(work))
-}
-
-func (h *hold) missing() *finalizers.Missing {
-	return &finalizers.Missing{Finalizer: h.name, Kind: h.kind.Kind, Name: h.used.GetName()}
-}
-
-func (h *hold) target() names.Target {
-	return names.Target{Kind: h.group.Kind.GroupKind(), Key: client.ObjectKeyFromObject(h.user)}
-}
-
-// howToGiveUp returns the end of a status message, which tells a person how to skip the cleanup.
-func (h *hold) howToGiveUp(work Work) string {
-	if !work.isOpaque() {
-		return work.HowToGiveUp()
+		"kind", d.usedKind.Kind, "missing", d.used.GetName(), "used", oldest.GetName())
+	exists, err := d.readIntoUsed(ctx, oldest.GetName())
+	if err != nil {
+		return cleanupObjects{}, err
 	}
 
-	// Unlike an annotation, this also works if a policy denies ours, or if a parent overwrites them.
-	command := h.target().RemoveFinalizer(slices.Index(h.user.GetFinalizers(), h.name), h.name)
-	return "leave behind all that it would delete by removing the finalizer: " + command
+	others := slices.DeleteFunc(previous, func(obj client.Object) bool { return obj == oldest })
+	return cleanupObjects{usedExists: exists, previous: others}, nil
 }
 
-// cleanUpAndRecord runs the cleanup. If a missing used object would block the deletion, it also
-// records the success, because that object may disappear before the user's own finalizer is removed.
-func (h *hold) cleanUpAndRecord(ctx context.Context, work Work) error {
-	// Ask beforehand too, because the cleanup can change a condition without storing it.
+func compareCreationTimes(a, b client.Object) int {
+	return a.GetCreationTimestamp().Compare(b.GetCreationTimestamp().Time)
+}
+
+// readIntoUsed overwrites d.used, which is where the program's cleanup looks, with the object of the
+// given name. It bypasses the cache, because a stale NotFound would skip the cleanup.
+func (d *dependency) readIntoUsed(ctx context.Context, name string) (exists bool, err error) {
+	if !isValidName(name) {
+		return false, nil
+	}
+	d.used.SetName(name)
+	err = live.Get(ctx, d.client, d.used)
+	return err == nil, client.IgnoreNotFound(err)
+}
+
+// cleanUpIfPossible takes steps 2 and 3. It returns nil if the used objects can be released.
+func (d *dependency) cleanUpIfPossible(ctx context.Context, work Work, usedExists bool) error {
+	// A cleanup that needs two Secrets is written as one keep.FinalizerUsing call inside another, so it
+	// cannot run either if the Secret of an earlier call in this reconcile is missing.
+	missingEarlier := running.For(ctx, d.user).Finalizers.FirstMissing()
+
+	state := cleanupState{
+		hasSucceeded:     d.hasCleanedUpAnnotation() || d.recallsCleanupSuccess(),
+		usedExists:       usedExists,
+		isEarlierMissing: missingEarlier != nil,
+		isNeeded:         work.isNeeded(),
+	}
+	switch state.nextAction() {
+	case actionCleanUp:
+		return d.cleanUpAndRecord(ctx, work)
+	case actionWait:
+		if usedExists {
+			return d.stallForEarlierCall(missingEarlier, work)
+		}
+		return d.stallForMissingUsed(ctx, work)
+	case actionSkip:
+		log.FromContext(ctx).Info("Skipped the clean-up, because what it uses does not exist",
+			"kind", d.usedKind.Kind, "used", d.used.GetName())
+		return nil
+	default: // the cleanup has succeeded in an earlier reconcile
+		return nil
+	}
+}
+
+// cleanUpAndRecord runs the cleanup. It records the success only if a later reconcile would otherwise
+// wait for a missing used object, which it does only for a cleanup that is needed.
+func (d *dependency) cleanUpAndRecord(ctx context.Context, work Work) error {
+	// Ask beforehand too. The answer depends on a condition that the cleanup can change without storing
+	// it, so the next reconcile may see either value.
 	wasNeeded := work.isNeeded()
 	if err := work.Run(); err != nil {
 		return err
 	}
-	if !wasNeeded && !work.isNeeded() {
-		return nil
-	}
-
-	// If the user has vanished in the meantime, the used object must still be released.
-	key, value := names.CleanedUpAnnotation(h.name), names.CleanedUpValue(h.user.GetUID())
-	err := denial.IgnoreGone(live.Annotate(ctx, h.client, h.user, key, value))
-	if live.IsDenied(err) {
-		log.FromContext(ctx).Info("An annotation was denied, so the end of the clean-up is recorded only in memory", "cause", err.Error())
-		err = nil
-	}
-	if err == nil {
-		inUse.Cleanups.NoteSuccess(h.id)
-	}
-	return err
-}
-
-func (h *hold) isRecordedAsCleanedUp() bool {
-	return h.user.GetAnnotations()[names.CleanedUpAnnotation(h.name)] == names.CleanedUpValue(h.user.GetUID())
-}
-
-// read fills h.used with the object of the given name. It bypasses the cache, because a stale
-// NotFound would skip the clean-up.
-func (h *hold) read(ctx context.Context, name string) (found bool, err error) {
-	if !isValidName(name) {
-		return false, nil
-	}
-	h.used.SetName(name)
-	err = live.Get(ctx, h.client, h.used)
-	return err == nil, client.IgnoreNotFound(err)
-}
-
-// track makes a controller with TrackReads reconcile the user again when h.used changes, as when
-// someone corrects a token. TrackReads ignores the reads of finish, because they bypass the cache.
-func (h *hold) track(ctx context.Context) {
-	if key := client.ObjectKeyFromObject(h.used); isValidName(key.Name) {
-		_ = h.client.Get(ctx, key, live.Blank(h.used, h.kind, key)) // the cleanup is retried in any case
-	}
-}
-
-// readForLaterCalls fills in h.used although the user does not have this finalizer, because the
-// cleanup for another finalizer may need it. If h.used cannot be read, that cleanup waits, unless this
-// one has succeeded: a nested cleanup would then have succeeded too.
-func (h *hold) readForLaterCalls(ctx context.Context, work Work) error {
-	if isValidName(h.used.GetName()) {
-		// The operator's role may have been deleted with the namespace.
-		err := h.client.Get(ctx, client.ObjectKeyFromObject(h.used), h.used)
-		if !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
-			return err
-		}
-	}
-
-	hasSucceeded := h.isRecordedAsCleanedUp() || inUse.Cleanups.Of(h.id) != finalizers.Unfinished
-	if work.isOpaque() && !hasSucceeded {
-		running.For(ctx, h.user).Finalizers.Unread.CompareAndSwap(nil, h.missing())
+	if wasNeeded || work.isNeeded() {
+		return d.recordSuccess(ctx)
 	}
 	return nil
 }
 
-// byAge orders objects from oldest to newest.
-func byAge(a, b client.Object) int {
-	return a.GetCreationTimestamp().Compare(b.GetCreationTimestamp().Time)
+// recordSuccess takes step 3. It also remembers the success, in case the annotation is denied or overwritten.
+func (d *dependency) recordSuccess(ctx context.Context) error {
+	key, value := d.cleanedUpAnnotation()
+	err := live.Annotate(ctx, d.client, d.user, key, value)
+	switch {
+	case denial.IsGone(err):
+		// The user has vanished in the meantime, but the used object must still be released.
+	case live.IsDenied(err):
+		log.FromContext(ctx).Info("An annotation was denied, so the end of the clean-up is recorded only in memory", "cause", err.Error())
+	case err != nil:
+		return err
+	}
+
+	d.rememberCleanupSuccess()
+	return nil
+}
+
+// cleanedUpAnnotation returns the annotation of step 3. Its value depends on the user's UID, so that a
+// copy of the user does not skip its own cleanup.
+func (d *dependency) cleanedUpAnnotation() (key, value string) {
+	return names.CleanedUpAnnotation(d.cleanupFinalizer), names.CleanedUpValue(d.user.GetUID())
+}
+
+func (d *dependency) hasCleanedUpAnnotation() bool {
+	key, value := d.cleanedUpAnnotation()
+	return d.user.GetAnnotations()[key] == value
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/handler"
-	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/predicate"
@@ -86,8 +85,8 @@ type releaser struct {
 func (r *releaser) needsCheck(used client.Object) bool {
 	return slices.ContainsFunc(used.GetFinalizers(), func(finalizer string) bool {
 		_, isShared := names.GroupOf(finalizer, r.userKind)
-		_, isNamed := names.UserOf(finalizer, r.userKind.GroupKind())
-		blocksDeletion := isNamed && used.GetDeletionTimestamp() != nil
+		_, isUsedBy := names.UserOf(finalizer, r.userKind.GroupKind())
+		blocksDeletion := isUsedBy && used.GetDeletionTimestamp() != nil
 		return isShared || blocksDeletion
 	})
 }
@@ -109,12 +108,7 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 			continue
 		}
 
-		// A user can vanish without this process noticing, so don't let memory alone block a deletion.
-		s := share{client: r.client, group: group, used: used, kind: r.usedKind}
-		if isTerminating {
-			s.onUnknown = func(user client.ObjectKey) { r.reportUnknown(ctx, used, user) }
-		}
-		if err := s.release(ctx, isTerminating); err != nil {
+		if err := r.releaseShared(ctx, used, group, isTerminating); err != nil {
 			return reconcile.Result{}, err
 		}
 	}
@@ -125,7 +119,19 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 	case !isTerminating:
 		return reconcile.Result{RequeueAfter: sharedPoll}, nil
 	}
-	return r.releaseNamed(ctx, used)
+	return r.releaseUsedBy(ctx, used)
+}
+
+// releaseShared removes the shared finalizer of group from used, unless a user may still rely on it.
+func (r *releaser) releaseShared(ctx context.Context, used *metav1.PartialObjectMetadata, group names.UserGroup, isTerminating bool) error {
+	shared := sharedFinalizer{client: r.client, group: group, used: used, usedKind: r.usedKind}
+	if !isTerminating {
+		return shared.removeIfUnused(ctx)
+	}
+
+	// A user can vanish without this process noticing, so don't let memory alone block a deletion.
+	shared.onUnknownUser = func(user client.ObjectKey) { r.reportUnknown(ctx, used, user) }
+	return shared.removeIfNoUserIsListed(ctx)
 }
 
 // reportUnknown names a user that blocks the deletion of used, which the shared finalizer cannot do.
@@ -144,10 +150,10 @@ func (r *releaser) reportUnknown(ctx context.Context, used *metav1.PartialObject
 	r.events.Eventf(used, nil, corev1.EventTypeWarning, names.ReasonMayBeInUse, "Delete", "%s", message)
 }
 
-// releaseNamed finds the first finalizer on a terminating Secret that names a Database. It removes
+// releaseUsedBy finds the first finalizer on a terminating Secret that names a Database. It removes
 // the finalizer if that Database is gone or now uses another Secret, and otherwise checks again
 // later.
-func (r *releaser) releaseNamed(ctx context.Context, used *metav1.PartialObjectMetadata) (reconcile.Result, error) {
+func (r *releaser) releaseUsedBy(ctx context.Context, used *metav1.PartialObjectMetadata) (reconcile.Result, error) {
 	for _, finalizer := range used.GetFinalizers() {
 		key, isOurs := names.UserOf(finalizer, r.userKind.GroupKind())
 		if !isOurs {
@@ -160,9 +166,9 @@ func (r *releaser) releaseNamed(ctx context.Context, used *metav1.PartialObjectM
 			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, key, err)
 		}
 
-		id := finalizers.Hold{User: user.UID, Finalizer: finalizer, Kind: r.usedKind.GroupKind()}
-		state := finalizers.Deleted{UserExists: err == nil, Use: inUse.Current(id, user.Generation, used)}
-		if state.OnRelease() == finalizers.Keep {
+		id := dependencyID{user: user.UID, usedByFinalizer: finalizer, usedKind: r.usedKind.GroupKind()}
+		state := abandonedState{userExists: err == nil, usage: inUse.references.current(id, user.Generation, used)}
+		if state.nextAction() == actionKeep {
 			// The Database may still need the Secret, so don't check the other finalizers yet.
 			return reconcile.Result{RequeueAfter: abandonedPoll}, nil
 		}

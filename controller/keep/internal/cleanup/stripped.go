@@ -12,7 +12,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// A strippedCache lets ReleaseAbandoned watch Secrets without holding their contents in memory.
+// A strippedCache lets ReleaseAbandoned watch Secrets without keeping their contents in memory.
 // Watching only metadata is not enough, because an annotation can contain a copy of the Secret's
 // data, so GetInformer returns a metadata informer that also strips annotations. TrackReads uses
 // the same informer for objects that were read from the API server, so the two share one watch.

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package finalizers
+package running
 
 import (
 	"fmt"
@@ -10,18 +10,18 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/outcome"
 )
 
-// Calls records the calls of keep.Finalizer and keep.FinalizerUsing during one reconcile, so that a
-// skipped call or a reused finalizer name can be pointed out to the operator's author. The zero value
-// is ready to use, and it is safe for concurrent use.
-type Calls struct {
-	// Unread is the first missing used object that holds back the cleanups of later calls.
-	Unread atomic.Pointer[Missing]
+// FinalizerCalls records the calls of keep.Finalizer and keep.FinalizerUsing during one reconcile, so
+// that a skipped call or a reused finalizer name can be pointed out to the operator's author. The zero
+// value is ready to use, and it is safe for concurrent use.
+type FinalizerCalls struct {
+	firstMissing atomic.Pointer[MissingObject]
 
 	mu    sync.Mutex
 	names []string // the finalizer name of each call
@@ -30,17 +30,27 @@ type Calls struct {
 
 // A use identifies a used object, and the finalizer that a call puts on it.
 type use struct {
-	hold Hold
+	finalizer string
+	kind      schema.GroupKind
 	types.NamespacedName
 }
 
-// Missing describes a used object that does not exist. Finalizer is the user's own.
-type Missing struct{ Finalizer, Kind, Name string }
+// A MissingObject is an object that a cleanup needs, but that does not exist. Finalizer is the one on
+// the reconciled object.
+type MissingObject struct{ Finalizer, Kind, Name string }
 
-func (m *Missing) String() string { return fmt.Sprintf("%s %q", m.Kind, m.Name) }
+func (m *MissingObject) String() string { return fmt.Sprintf("%s %q", m.Kind, m.Name) }
+
+// NoteMissing records a missing object that blocks the cleanups of later calls. Only the first is kept.
+func (c *FinalizerCalls) NoteMissing(missing *MissingObject) {
+	c.firstMissing.CompareAndSwap(nil, missing)
+}
+
+// FirstMissing returns the first object that was passed to NoteMissing, or nil.
+func (c *FinalizerCalls) FirstMissing() *MissingObject { return c.firstMissing.Load() }
 
 // Add records a call with the given finalizer name.
-func (c *Calls) Add(name string) {
+func (c *FinalizerCalls) Add(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.names = append(c.names, name)
@@ -49,22 +59,22 @@ func (c *Calls) Add(name string) {
 // AddUse records a FinalizerUsing call. It fails if an earlier call put the same finalizer on
 // another object in the namespace, because the two calls would keep taking the finalizer away from
 // each other's object.
-func (c *Calls) AddUse(hold Hold, used types.NamespacedName) error {
+func (c *FinalizerCalls) AddUse(finalizer string, kind schema.GroupKind, used types.NamespacedName) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	for _, earlier := range c.uses {
-		if hold == earlier.hold && used.Namespace == earlier.Namespace && used.Name != earlier.Name {
+		if finalizer == earlier.finalizer && kind == earlier.kind && used.Namespace == earlier.Namespace && used.Name != earlier.Name {
 			return outcome.Stalled(names.ReasonRefused, "keep.FinalizerUsing was called with one finalizer name for %s and for %s: "+
 				"give each call its own finalizer name", earlier.Name, used.Name)
 		}
 	}
-	c.uses = append(c.uses, use{hold, used})
+	c.uses = append(c.uses, use{finalizer, kind, used})
 	return nil
 }
 
 // HasFinalizer reports whether the reconcile has called Finalizer or FinalizerUsing.
-func (c *Calls) HasFinalizer() bool {
+func (c *FinalizerCalls) HasFinalizer() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.names) > 0
@@ -78,7 +88,7 @@ const maxListed = 5
 //
 // An empty message means that the reconcile succeeded. A remaining finalizer may then be one that
 // the reconciler skipped by returning early, so the result includes a hint if that looks likely.
-func (c *Calls) ExplainDeletion(message string, remaining []string) string {
+func (c *FinalizerCalls) ExplainDeletion(message string, remaining []string) string {
 	text := "the deletion waits for these finalizers: " + strings.Join(remaining[:min(len(remaining), maxListed)], ", ")
 	if len(remaining) > maxListed {
 		text += fmt.Sprintf(" and %d more", len(remaining)-maxListed)
@@ -97,7 +107,7 @@ func (c *Calls) ExplainDeletion(message string, remaining []string) string {
 // mayHaveMissed reports whether the reconciler seems to have skipped one of its own finalizers. It
 // guesses from the domain: if this reconcile handled example.com/a but not example.com/b, then
 // example.com/b was probably skipped.
-func (c *Calls) mayHaveMissed(finalizer string) bool {
+func (c *FinalizerCalls) mayHaveMissed(finalizer string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
