@@ -3,5 +3,5 @@
 
 // Package provider implements keep.External. It calls the provider, records each step in the
 // object's condition (condition.go) and annotation (annotation.go), and leaves the decisions to
-// package external. Start with [External.Ensure] and [External.Delete].
+// decide.go, which sends no requests. Start with [External.Ensure] and [External.Delete].
 package provider
