@@ -27,23 +27,26 @@ import (
 //
 // The caller then removes the Database's own finalizer. If that fails, the next reconcile starts again
 // at step 1, and the released Secret may be gone by then. Step 3 keeps it from waiting forever.
+//
+// The methods named remember, recall and forget send no requests. They use the process's memory of
+// which Secret each Database needs, which saves searches, and is empty after a restart.
 
 // cleanUpAndRelease takes steps 1 to 4.
 func (d *dependency) cleanUpAndRelease(ctx context.Context, work Work) error {
-	// Step 1 may choose another object than the last reconcile did. Until then, keep.ReleaseAbandoned
-	// must not take any of them for an unused copy.
+	// The cleanup may use a different object than the last reconcile did, so keep.ReleaseAbandoned must
+	// no longer release the others as unused copies.
 	d.forgetReference()
 
-	found, err := d.findObjectsForCleanup(ctx)
+	found, err := d.findObjectsForCleanup(ctx) // step 1
 	if err != nil {
 		return err
 	}
-	if err := d.cleanUpIfPossible(ctx, work, found.usedExists); err != nil {
+	if err := d.cleanUpIfPossible(ctx, work, found.usedExists); err != nil { // steps 2 and 3
 		return err
 	}
 
-	// Stop counting as a user before release looks for other users. Otherwise, two that leave together
-	// would each leave the shared finalizer to the other.
+	// Step 4. Stop counting as a user before release looks for other users. Otherwise, two that leave
+	// together would each leave the shared finalizer to the other.
 	d.rememberUserIsLeaving()
 	if found.usedExists {
 		return d.release(ctx, append(found.previous, d.used))

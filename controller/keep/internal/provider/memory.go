@@ -61,5 +61,5 @@ func (r resourceRecord) restoreDeletionAccepted() {
 	}
 }
 
-// forgetAcceptedDeletion keeps restoreDeletionAccepted from taking an earlier deletion for the next one.
-func (r resourceRecord) forgetAcceptedDeletion() { r.dropMemory(acceptedDeletion) }
+// dropAcceptedDeletion keeps restoreDeletionAccepted from taking an earlier deletion for the next one.
+func (r resourceRecord) dropAcceptedDeletion() { r.dropMemory(acceptedDeletion) }
