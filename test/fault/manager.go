@@ -37,6 +37,7 @@ type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 type observedManager struct {
 	manager.Manager
 	hasWebhooks atomic.Bool
+	webhooks    webhook.Server // the server as Setup sees it
 	process     *process
 	traffic     *traffic
 
@@ -54,34 +55,16 @@ func (r *run) newManager(p *process, config *rest.Config) (*observedManager, err
 	options.Controller.DebugPage = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
 
 	mgr, err := manager.New(config, options)
-	return &observedManager{Manager: mgr, process: p, traffic: r.traffic, queues: map[string][]queue{}}, err
-}
-
-// newWebhookServer returns the webhook server for a new process. A server can be started only once,
-// so the scenario's server is copied if its type allows that.
-func (x *exploration) newWebhookServer() webhook.Server {
-	switch given := x.scenario.Options.WebhookServer.(type) {
-	case nil:
-		o := &x.env.WebhookInstallOptions
-		return webhook.NewServer(webhook.Options{Host: o.LocalServingHost, Port: o.LocalServingPort, CertDir: o.LocalServingCertDir})
-	case *webhook.DefaultServer:
-		options := given.Options
-		if options.WebhookMux != nil {
-			// Each process registers its paths again, which a shared mux would reject.
-			options.WebhookMux = http.NewServeMux()
-			options.WebhookMux.Handle("/", given.Options.WebhookMux)
-		}
-		return webhook.NewServer(options)
-	default:
-		return given
-	}
+	webhooks := forSetup(options.WebhookServer)
+	return &observedManager{Manager: mgr, webhooks: webhooks, process: p, traffic: r.traffic, queues: map[string][]queue{}}, err
 }
 
 // GetWebhookServer implements manager.Manager. It notes that webhooks are in use, so that started
 // waits for them.
 func (m *observedManager) GetWebhookServer() webhook.Server {
 	m.hasWebhooks.Store(true)
-	return m.Manager.GetWebhookServer()
+	m.Manager.GetWebhookServer() // adds the server to the manager
+	return m.webhooks
 }
 
 // Add implements manager.Manager. A controller hands its work queue only to its sources, so to get

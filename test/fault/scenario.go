@@ -23,7 +23,9 @@ type Step func(ctx context.Context, c client.Client) error
 type Scenario struct {
 	// Options are those of the manager, whose Scheme Steps and Check use too. Metrics
 	// are not served. Each process gets a copy of a WebhookServer made by webhook.NewServer,
-	// and by default one that serves the webhooks of the Environment.
+	// and by default one that serves the webhooks of the Environment. Any other WebhookServer
+	// is shared by all processes. It keeps the handlers that the first one has passed to
+	// Register, and does not serve those that Setup adds directly to its WebhookMux.
 	Options manager.Options
 
 	// Setup adds the controllers to a new manager, as the program does when it starts.

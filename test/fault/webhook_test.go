@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -14,6 +15,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -87,4 +89,51 @@ func TestWebhooksAndGarbage(t *testing.T) {
 		WebhookMux: http.NewServeMux(),
 	})
 	Explore(t, env, scenario)
+}
+
+// A customServer is a webhook server that Explore cannot copy, like that of package certs.
+type customServer struct{ webhook.Server }
+
+// allowAll is a validator that admits every ConfigMap.
+type allowAll struct{}
+
+func (allowAll) ValidateCreate(context.Context, *corev1.ConfigMap) (admission.Warnings, error) {
+	return nil, nil
+}
+
+func (allowAll) ValidateUpdate(_ context.Context, _, _ *corev1.ConfigMap) (admission.Warnings, error) {
+	return nil, nil
+}
+
+func (allowAll) ValidateDelete(context.Context, *corev1.ConfigMap) (admission.Warnings, error) {
+	return nil, nil
+}
+
+// All processes share a custom webhook server. A path that an earlier process has registered must
+// not fail the next one's Setup, but a path that one process registers twice must.
+func TestCustomWebhookServerAfterARestart(t *testing.T) {
+	const path = "/validate--v1-configmap"
+	server := customServer{webhook.NewServer(webhook.Options{})}
+	r := &run{exploration: &exploration{}}
+	r.scenario.Options.WebhookServer = server
+
+	for i := range 2 {
+		mgr, err := r.newManager(&process{}, &rest.Config{Host: "http://127.0.0.1:1"}) // it is never started
+		if err != nil {
+			t.Fatal(err)
+		}
+		addValidator := func() error {
+			return ctrl.NewWebhookManagedBy(mgr, &corev1.ConfigMap{}).WithValidator(allowAll{}).Complete()
+		}
+
+		if err := addValidator(); err != nil {
+			t.Errorf("process %d: the first validator failed: %v", i, err)
+		}
+		if err := addValidator(); err == nil {
+			t.Errorf("process %d: a second validator at the same path was accepted", i)
+		}
+		if _, got := server.WebhookMux().Handler(httptest.NewRequest(http.MethodPost, path, nil)); got != path {
+			t.Errorf("process %d: the server serves %q, want %q", i, got, path)
+		}
+	}
 }
