@@ -56,7 +56,8 @@ func stagingVersionFor(mod *modfile.File, ofWherry string) string {
 	// Only these modules decide, because some others, such as mount-utils, work with any release.
 	minor := semver.MajorMinor(ofWherry)
 	for _, path := range []string{"k8s.io/api", "k8s.io/apimachinery", clientGo} {
-		if other := semver.MajorMinor(versions[path]); semver.Compare(other, minor) > 0 {
+		// client-go's versions from v1 to v12 are older than those that begin with v0.
+		if other := semver.MajorMinor(versions[path]); semver.Major(other) == "v0" && semver.Compare(other, minor) > 0 {
 			minor = other
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/mod/modfile"
+
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
@@ -56,6 +58,23 @@ func TestAddedModulesFollowTheProjectsKubernetes(t *testing.T) {
 			mustUndo(t, dir)
 			wantUnchanged(t, dir, before)
 		})
+	}
+}
+
+// Old libraries require client-go under its former version numbers, which are higher than today's.
+// If go.work rather than go.mod replaces that version, it must not pass for a later Kubernetes.
+func TestFormerVersionOfClientGoIsNoLaterKubernetes(t *testing.T) {
+	const ofWherry = "v0.37.3"
+	for _, version := range []string{"v12.0.0+incompatible", "v1.5.2"} {
+		text := "module example.com/operator\nrequire k8s.io/api v0.36.0\nrequire k8s.io/client-go " + version
+		mod, err := modfile.Parse("go.mod", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got := stagingVersionFor(mod, ofWherry); got != ofWherry {
+			t.Errorf("with client-go %s, the staging modules get %s, want %s", version, got, ofWherry)
+		}
 	}
 }
 
