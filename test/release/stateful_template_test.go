@@ -176,6 +176,8 @@ func addWikiBackups(t *testing.T, guide configurationGuide) {
 	addImports(t, controller, batch)
 	insertAfter(t, controller, "&corev1.ServiceList{}", ", "+guide.inline(t, "&batchv1.CronJobList{}"))
 	insertAfter(t, controller, "server, wikiService(obj)", ", "+guide.inline(t, "wikiNightlyBackup(obj)"))
+	replaceIn(t, controller, guide.inline(t, "keep.Ready(pvc)")+" //",
+		guide.inline(t, "cmp.Or(keep.Ready(pvc), r.checkNightlyBackup(ctx, obj))")+" //")
 	contains(t, guide.page, callLastBackup)
 	insertBefore(t, controller, "\tpoll := ", strings.TrimPrefix(callLastBackup, "\n"))
 

@@ -9,7 +9,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 
+	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 
 	"example.com/wiki/api/v1alpha1"
@@ -38,6 +40,24 @@ func TestWikiBackups(t *testing.T) {
 		s.change(`{"suspend":true}`)
 		s.waitFor("Suspended")
 		s.expect(s.exists(cronJob) && *cronJob.Spec.Suspend, "a suspended CronJob")
+	})
+
+	run("nightly-failure", func(s *wikiScenario) {
+		failing := s.scheduleBackup("monday", "fail")
+		s.patch(failing, `{"spec":{"suspend":false}}`)
+		s.waitFor("BackupFailed")
+		s.waitForMessage("-l tools.example.com/backup-of=" + s.obj.Name)
+
+		// The failure holds back no rollout, and is still reported while the next backup runs.
+		next := s.scheduleBackup("tuesday", "complete")
+		s.change(`{"image":"example.com/wiki:2"}`)
+		s.waitFor("BackupFailed")
+		s.expect(s.exists(s.pod) && s.pod.Spec.Containers[0].Image == "example.com/wiki:2", "the new image")
+
+		s.patch(next, `{"spec":{"suspend":false}}`)
+		s.waitUntilReady()
+		s.expect(meta.FindStatusCondition(s.obj.Status.Conditions, "BackupFailed") == nil, "no condition BackupFailed")
+		s.expect(s.exists(failing) && failing.Labels["tools.example.com/backup-of"] == s.obj.Name, "the failed Job remains")
 	})
 
 	run("last", func(s *wikiScenario) {
@@ -108,4 +128,24 @@ func TestWikiBackups(t *testing.T) {
 		must(s.T, operator.Delete(s.Context(), &corev1.Namespace{Name: s.namespace}))
 		operator.WaitUntilGone(s.T, s.obj)
 	})
+}
+
+// scheduleBackup does what Kubernetes does when the nightly backup is due, except that the Job is
+// suspended. Once it is resumed, its pod has the given simulated behavior.
+func (s *wikiScenario) scheduleBackup(name, behavior string) *batchv1.Job {
+	s.Helper()
+	cronJob := &batchv1.CronJob{ObjectMeta: s.named(s.obj.Name)}
+	s.expect(s.exists(cronJob), "a CronJob")
+
+	job := &batchv1.Job{ObjectMeta: s.named(name), Spec: *cronJob.Spec.JobTemplate.Spec.DeepCopy()}
+	job.Spec.Suspend, job.Spec.BackoffLimit = new(true), new(int32(0))
+	job.Spec.Template.Annotations = map[string]string{"wherry.dev/simulate": behavior}
+	must(s.T, ctrl.SetControllerReference(cronJob, job, s.operator.Scheme()))
+	must(s.T, s.operator.Create(s.Context(), job))
+
+	patch := client.MergeFrom(cronJob.DeepCopy())
+	cronJob.Status.LastScheduleTime = &job.CreationTimestamp
+	cronJob.Status.Active = []corev1.ObjectReference{{Kind: "Job", Namespace: job.Namespace, Name: job.Name, UID: job.UID}}
+	must(s.T, s.operator.Status().Patch(s.Context(), cronJob, patch))
+	return job
 }
