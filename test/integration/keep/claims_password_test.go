@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
@@ -69,6 +70,25 @@ func TestSurvivingClaimsTakeTheirRestoredPassword(t *testing.T) {
 	f.create(f.password("login"))
 
 	f.must(f.reconcileBroker(f.withPassword(f.broker(3, "db:1"))...))
+}
+
+// A manifest that cannot be decoded does not show which claims it would use. If that counted as "none",
+// the corrected StatefulSet would start on the old data with a new password.
+func TestMalformedStatefulSetGetsNoNewPasswordForItsClaims(t *testing.T) {
+	f := newFixture(t)
+	f.runBroker()
+	f.lose(f.password("login"))
+	f.succeedSite()
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(f.broker(3, "db:1"))
+	f.must(err)
+	f.must(unstructured.SetNestedField(content, "three", "spec", "replicas"))
+	malformed := &unstructured.Unstructured{Object: content}
+	malformed.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSet"))
+
+	f.wantStalled(f.reconcileBroker(f.withPassword(malformed)...), "Refused", "the StatefulSet is malformed")
+
+	f.wantGone(f.password("login"))
+	f.wantLost(f.reconcileBroker(f.withPassword(f.broker(3, "db:1"))...), "/login is missing")
 }
 
 // If the failed call created the StatefulSet, the next one would take the claims for its own.

@@ -18,7 +18,7 @@ import (
 // This file builds errors about a child. keep.Status translates them into the owner's conditions: a
 // conflict leaves the conditions unchanged, while a Stalled error asks a person to intervene.
 
-// errSkipped ends the apply of a child that the guard holds back. The guard reports the cause.
+// errSkipped ends the apply of a child that the guard does not allow. The guard reports the cause.
 var errSkipped = errors.New("the child is held back")
 
 // conflict returns the error for a child that someone changed between two requests.

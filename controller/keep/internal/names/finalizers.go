@@ -13,8 +13,8 @@ import (
 
 // This file builds and parses the finalizer that FinalizerUsing adds. When a Database's cleanup
 // needs a Secret, we call the Database the user and the Secret the used object. The finalizer goes
-// on the Secret and names the Database, so that people and ReleaseAbandoned can tell what is
-// holding the Secret:
+// on the Secret and names the Database, so that people and ReleaseAbandoned can tell what blocks
+// the deletion of the Secret:
 //
 //	NAME.NAMESPACE.wherry.dev/used-by-KIND-USER-PURPOSE
 //

@@ -51,14 +51,16 @@ var ArgoCDOptions = map[string]string{
 
 // These annotations concern the retained data of an owner.
 const (
-	// DataAnnotation holds the record of that data, on the owner and on its PVCs and Secrets. It has
-	// one word for each set, separated by spaces:
+	// DataAnnotation lists the children with data that an owner has had, so that a lost child can be told
+	// from a new one. It is stored on the owner and on its PVCs and Secrets, and has one word for each
+	// FieldOwner, separated by spaces. This is the word for an owner with two PVCs:
 	//
-	//	NAME.SET.UID=CHILD.INSTANCE,CHILD.INSTANCE?
+	//	bb4280.06e55b.6b86b2=854ddd1816.5feceb,469ced8b4d.6b86b2
 	//
-	// CHILD is the first ten digits of the child's OwnerLabel. Each other part is a [RecordHash]: of the
-	// owner's kind and name, the FieldOwner, the owner's UID, and the child's UID. A question mark means
-	// that the owner has only inherited the entry.
+	// Before the equals sign come the [RecordHash] values of the owner's kind and name, of the FieldOwner,
+	// and of the owner's UID. After it comes an entry for each child: the first ten digits of its
+	// OwnerLabel, and the RecordHash of its UID. An entry ends with a question mark if the owner has only
+	// inherited it, and has neither had the child nor seen it missing.
 	DataAnnotation = domain + "/data"
 
 	// GiveUpAnnotation is set on an owner by a person who accepts the loss of some children. Its value

@@ -9,8 +9,8 @@
 //
 //   - An annotation of the owner survives a restore by Velero, which drops the status.
 //   - A condition of the owner survives kubectl replace, and needs no right to patch the owner.
-//   - An annotation on each protected child, called its mark, survives the owner's recreation. A
-//     custom resource gets no mark, because it may be an owner with a record of its own.
+//   - An annotation on each protected child survives the owner's recreation. A custom resource gets
+//     none, because it may be an owner with a record of its own.
 //
 // All three have the format of names.DataAnnotation.
 package record

@@ -13,18 +13,6 @@ import (
 
 const inheritedSuffix = "?"
 
-// An entry says that the owner has had a child.
-type entry struct {
-	child string
-
-	// instance tells one object with the child's name from the next, and thus one loss from the next.
-	instance string
-
-	// proven is true if this very owner has held the child or seen it missing. An entry from the
-	// owner's annotation is not proven, because the object with that name may be a stranger's.
-	proven bool
-}
-
 // A key identifies the word for one set of one owner.
 type key struct{ name, set, uid string }
 
@@ -50,8 +38,8 @@ func (k key) read(text string) (entries []entry) {
 		uid, list, _ := strings.Cut(rest, "=")
 		for item := range strings.SplitSeq(list, ",") {
 			item, isInherited := strings.CutSuffix(item, inheritedSuffix)
-			if child, instance, isValid := strings.Cut(item, "."); isValid {
-				entries = append(entries, entry{child: child, instance: instance, proven: uid == k.uid && !isInherited})
+			if child, uidHash, isValid := strings.Cut(item, "."); isValid {
+				entries = append(entries, entry{childHash: child, uidHash: uidHash, proven: uid == k.uid && !isInherited})
 			}
 		}
 	}
@@ -68,7 +56,7 @@ func (k key) isInOtherSet(text, child string) bool {
 		}
 
 		other := key{name: k.name, set: set}
-		if slices.ContainsFunc(other.read(word), func(e entry) bool { return e.child == child }) {
+		if slices.ContainsFunc(other.read(word), func(e entry) bool { return e.childHash == child }) {
 			return true
 		}
 	}
@@ -84,7 +72,7 @@ func (k key) write(text string, entries []entry) string {
 
 	items := make([]string, len(entries))
 	for i, e := range entries {
-		items[i] = e.child + "." + e.instance
+		items[i] = e.childHash + "." + e.uidHash
 		if !e.proven {
 			items[i] += inheritedSuffix
 		}
@@ -97,7 +85,7 @@ func (k key) write(text string, entries []entry) string {
 	return strings.Join(words, " ")
 }
 
-// isOfAnotherOwner reports whether mark was written for an owner with another name.
-func (k key) isOfAnotherOwner(mark string) bool {
-	return mark != "" && !strings.HasPrefix(mark, k.namePrefix())
+// isOfAnotherOwner reports whether a child's annotation was written for an owner with another name.
+func (k key) isOfAnotherOwner(annotation string) bool {
+	return annotation != "" && !strings.HasPrefix(annotation, k.namePrefix())
 }

@@ -30,11 +30,11 @@ func protect(r *Record, volume int) *Child {
 	return r.Protect(owner.Child(ownership.ID{Kind: kinds.PVC, Key: key}))
 }
 
-// holding returns the record after a call that has applied the volumes in [from, to).
-func holding(annotation string, from, to int) *Record {
+// afterApplying returns the record after a call that has applied the volumes in [from, to).
+func afterApplying(annotation string, from, to int) *Record {
 	r := open(annotation)
 	for i := from; i < to; i++ {
-		r.Hold(protect(r, i), &metav1.ObjectMeta{UID: types.UID(fmt.Sprint(i))})
+		r.NoteApplied(protect(r, i), &metav1.ObjectMeta{UID: types.UID(fmt.Sprint(i))})
 	}
 	return r
 }
@@ -43,27 +43,27 @@ func countEntries(text string) int { return len(open(text).entries) }
 
 // The record is stored in users' clusters.
 func TestFormatNeverChanges(t *testing.T) {
-	expect.Equal(t, "record", holding("", 0, 2).Into(""), "bb4280.06e55b.6b86b2=854ddd1816.5feceb,469ced8b4d.6b86b2")
+	expect.Equal(t, "record", afterApplying("", 0, 2).Encode(""), "bb4280.06e55b.6b86b2=854ddd1816.5feceb,469ced8b4d.6b86b2")
 }
 
 func TestRecordOfManyVolumesIsSmall(t *testing.T) {
-	r := holding("", 0, 300)
-	text := r.Into("")
+	r := afterApplying("", 0, 300)
+	text := r.Encode("")
 
 	expect.Equal(t, "entries", countEntries(text), 300)
 	expect.Equal(t, "at most 20 bytes for each", len(text) <= 300*20, true)
-	expect.Equal(t, "entries in a mark", countEntries(r.Mark("")), maxInMark)
-	expect.Equal(t, "entries during a pause", countEntries(holding(text, 0, 1).Into(text)), 300)
+	expect.Equal(t, "entries in a child's annotation", countEntries(r.EncodeForChild("")), maxInChild)
+	expect.Equal(t, "entries during a pause", countEntries(afterApplying(text, 0, 1).Encode(text)), 300)
 }
 
 func TestRecordOfOneVolumeForEachRunIsCapped(t *testing.T) {
 	text := ""
 	for run := range 200 {
-		text = holding(text, run, run+1).Into(text)
+		text = afterApplying(text, run, run+1).Encode(text)
 	}
 
 	expect.Equal(t, "entries", countEntries(text), maxOmitted+1)
-	expect.Equal(t, "an earlier run is new", holding(text, 198, 199).hasGrown, false)
+	expect.Equal(t, "an earlier run is new", afterApplying(text, 198, 199).hasGrown, false)
 }
 
 func TestDamagedRecordIsIgnored(t *testing.T) {
@@ -75,13 +75,13 @@ func TestDamagedRecordIsIgnored(t *testing.T) {
 
 // Status cuts a message off at 32 KiB, which must not cost the command.
 func TestMessageForManyLossesFitsIntoACondition(t *testing.T) {
-	r := open(holding("", 0, 1500).Into(""))
+	r := open(afterApplying("", 0, 1500).Encode(""))
 	for i := range 1500 {
-		r.Observe(protect(r, i), nil, ownership.Case{})
+		r.Observe(protect(r, i), nil, ownership.Case{}, PVCOrigin{})
 	}
-	r.Judge()
+	NewJudge(r).SetVerdicts(StatefulSetData{})
 
-	message := r.Loss(r.passed, nil).Error()
+	message := r.Loss(r.children, nil).Error()
 
 	_, value, _ := strings.Cut(message, names.GiveUpAnnotation+"=")
 	expect.Equal(t, "the message fits", len(message) <= 32768, true)

@@ -49,7 +49,7 @@ func Run(ctx context.Context, c client.Client, obj client.Object, work workFunc)
 	}
 
 	// If the rate limit postponed a new message, another reconcile has to write it. Returning a
-	// terminal error would prevent that reconcile, so hold the error back until the message is
+	// terminal error would prevent that reconcile, so postpone the error until the message is
 	// written.
 	if postponedBy > 0 && !done.willBeRetried() {
 		return requeueWithin(result, postponedBy), nil
