@@ -53,7 +53,7 @@ func unshare(value reflect.Value) error {
 	t := value.Type()
 	switch {
 	case value.IsZero():
-	case isOpaque(t) || t == reflect.TypeFor[any]():
+	case isOpaque(t) || t.Kind() == reflect.Interface && t.NumMethod() == 0:
 		text, err := json.Marshal(value.Addr().Interface())
 		if err != nil {
 			return err
@@ -65,6 +65,10 @@ func unshare(value reflect.Value) error {
 	case t.Kind() == reflect.Pointer:
 		item, err := copyOf(value.Elem())
 		value.Set(item.Addr())
+		return err
+	case t.Kind() == reflect.Interface:
+		item, err := copyOf(value.Elem())
+		value.Set(item)
 		return err
 	case t.Kind() == reflect.Slice, t.Kind() == reflect.Array, t.Kind() == reflect.Map:
 		return unshareItems(value)

@@ -93,12 +93,20 @@ type Disk struct {
 	Passphrase string
 }
 
+// Settings is a named interface without methods, as SDKs have for free-form JSON.
+type Settings any
+
+// An Engine is one of several models, as SDKs have for a polymorphic field.
+type Engine interface{ json.Marshaler }
+
 type Server struct {
 	external.Identity
 	Model
 	BackupDays int
 	Zones      []string
 	Disks      []Disk
+	Settings   Settings
+	Engine     Engine
 	Password   string
 	Token      string `json:"-"`
 }
@@ -114,7 +122,7 @@ func (*oneServer) Account(context.Context) (string, error) { return "account-1",
 func (*oneServer) Find(_ context.Context, key string) ([]*Server, error) {
 	return []*Server{{
 		ID: "1", Key: key, Cluster: clusterUID, Tags: map[string]string{}, BackupDays: 35, Zones: []string{"a"},
-		Disks: []Disk{{Model: &Model{Size: 10}}},
+		Disks: []Disk{{Model: &Model{Size: 10}}}, Settings: map[string]any{}, Engine: &Model{},
 	}}, nil
 }
 
@@ -160,6 +168,8 @@ func TestFieldsBesideAModelAreCompared(t *testing.T) {
 		"the model, in place": {func(s *Server) { s.Tags["team"] = "a" }, "Retrying"},
 		"a nested model":      {func(s *Server) { s.Disks[0].Size = 20 }, "Retrying"},
 		"beside a nested one": {func(s *Server) { s.Disks[0].Passphrase = "a" }, "Retrying"},
+		"free-form, in place": {func(s *Server) { s.Settings.(map[string]any)["a"] = 1 }, "Retrying"},
+		"behind an interface": {func(s *Server) { s.Engine.(*Model).Size = 2 }, "Retrying"},
 		"without a JSON name": {func(s *Server) { s.Token = "a" }, "Retrying"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -169,4 +179,37 @@ func TestFieldsBesideAModelAreCompared(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A Login has its own JSON form, in which alone its password shows.
+type Login struct {
+	external.Identity
+	password string
+}
+
+func (l *Login) MarshalJSON() ([]byte, error) { return json.Marshal(l.password) }
+
+// oneLogin is a provider without resources. It refuses each creation, and echoes the password.
+type oneLogin struct{ external.Client[*Login] }
+
+func (oneLogin) Account(context.Context) (string, error)        { return "account-1", nil }
+func (oneLogin) Find(context.Context, string) ([]*Login, error) { return nil, nil }
+
+func (oneLogin) Create(_ context.Context, desired *Login) error {
+	return errors.New("too weak: " + desired.password)
+}
+
+func TestPasswordThatOnlyTheJSONShowsIsRedacted(t *testing.T) {
+	answering(t, http.StatusOK, nil, func(f *fixture) {
+		start(f, external.Reconciler[*Thing, *Login]{
+			Connect: func(context.Context, *Thing, *external.Session) (external.Client[*Login], error) {
+				return oneLogin{}, nil
+			},
+			Mutate:      func(context.Context, *Thing, *Login) error { return nil },
+			WriteOnly:   func(_ context.Context, _ *Thing, l *Login) (string, error) { l.password = "hunter2"; return "1", nil },
+			SentVersion: func(thing *Thing) *string { return &thing.Status.PasswordVersion },
+		})
+
+		expect.Equal(f, "message", f.reconcile("Retrying"), "too weak: [redacted]")
+	})
 }
