@@ -17,5 +17,6 @@ func TestTimedOutLastsForOneReconcile(t *testing.T) {
 
 	expect.Equal(t, "priority after another timeout", *note.NextPriority(new(TimedOut), new(TimedOut), true), TimedOut)
 	expect.Equal(t, "priority after another error", *note.NextPriority(new(TimedOut), nil, true), 0)
+	expect.Equal(t, "priority of a slow poll", *note.NextPriority(new(TimedOut), new(SlowPoll), false), SlowPoll)
 	expect.Equal(t, "priority after a success", *note.NextPriority(new(TimedOut), nil, false), 0)
 }
