@@ -14,6 +14,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 )
 
 // These tests count bytes and allocations, which vary less than time.
@@ -56,25 +57,25 @@ func TestApplyHoldsOneCopyOfEachConfigMap(t *testing.T) {
 	const count, size = 30, 100_000
 	text := strings.Repeat("x", size)
 
-	rules := map[string]keep.Rule{"no rule": noRule, "Retain": keep.Retain, "Replace": keep.Replace, "Once": keep.Once}
+	rules := map[string]keep.Rule{"no rule": keeptest.NoRule, "Retain": keep.Retain, "Replace": keep.Replace, "Once": keep.Once}
 	for name, rule := range rules {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
+			f := keeptest.NewFixture(t)
 			f.Client = decodingClient{f.Client}
-			f.cache = f.Client
+			f.Cache = f.Client
 			newChildren := func() (children []client.Object) {
 				for i := range count {
-					children = append(children, keep.With(configMapWithText(fmt.Sprint("copy-", i), text), rule))
+					children = append(children, keep.With(keeptest.ConfigMapWithText(fmt.Sprint("copy-", i), text), rule))
 				}
 				return children
 			}
-			f.mustApply(newChildren()...)
+			f.MustApply(newChildren()...)
 			before := liveBytes()
 
 			// Apply lists the children for pruning after it has applied the last one.
 			var during float64
-			f.beforeNext("list ConfigMap", func() { during = liveBytes() })
-			f.mustApply(newChildren()...)
+			f.BeforeNext("list ConfigMap", func() { during = liveBytes() })
+			f.MustApply(newChildren()...)
 
 			if copies := (during - before) / (count * size); copies < 0.9 || copies > 1.3 {
 				t.Errorf("Apply holds %.2f copies of each ConfigMap, want 0.9 to 1.3", copies)
@@ -102,37 +103,19 @@ func (unchangedClient) List(context.Context, client.ObjectList, ...client.ListOp
 func TestUnchangedConfigMapIsNotCopied(t *testing.T) {
 	const calls, size = 10, 900_000
 	text := strings.Repeat("x", size)
-	server, site := newSite()
-	stored := configMapWithText("rules", text)
-	must(t, configMapSet.Apply(t.Context(), server, site, stored))
+	server, site := keeptest.NewSite()
+	stored := keeptest.ConfigMapWithText("rules", text)
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), server, site, stored))
 	c := unchangedClient{noPatchClient{server}, stored}
 	var before, after runtime.MemStats
 
 	runtime.ReadMemStats(&before)
 	for range calls {
-		must(t, configMapSet.Apply(t.Context(), c, site, configMapWithText("rules", text)))
+		keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMapWithText("rules", text)))
 	}
 	runtime.ReadMemStats(&after)
 
 	if perCall := (after.TotalAlloc - before.TotalAlloc) / calls; perCall > size/10 {
 		t.Errorf("a call allocates %d bytes, want at most a tenth of the text's %d", perCall, size)
-	}
-}
-
-// Decoding a status would need at least one allocation for each of its values.
-func TestUnchangedStatusIsNotDecoded(t *testing.T) {
-	const hosts = 2000 // about 50 kB
-	var status ReportStatus
-	for i := range hosts {
-		status.Hosts = append(status.Hosts, fmt.Sprintf("host-%05d.example.com", i))
-	}
-	c, report := newReadyReport(t, status)
-
-	allocations := testing.AllocsPerRun(10, func() {
-		must(t, changeStatus(t.Context(), c, report, func(*ReportStatus) {}))
-	})
-
-	if allocations > hosts/10 {
-		t.Errorf("a call makes %.0f allocations, want at most %d", allocations, hosts/10)
 	}
 }

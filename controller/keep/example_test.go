@@ -129,3 +129,8 @@ func Example_restartPods() {
 	// new pods: false
 	// new pods: true
 }
+
+func ExampleStateOf() {
+	fmt.Println(keep.StateOf(keep.Waiting("SecretMissing", "Secret %s does not exist", "login")))
+	// Output: Reconciling SecretMissing Secret login does not exist
+}

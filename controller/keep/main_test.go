@@ -5,76 +5,15 @@ package keep_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
-	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
-	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/fake"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 )
 
 // TestMain fails the run if a test leaves a goroutine behind.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// Site is the custom resource that the tests and examples reconcile.
-type Site struct {
-	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Status            SiteStatus `json:"status,omitempty"`
-}
-
-// SiteStatus has the two fields that keep.Status sets, and one for the reconciler to set.
-type SiteStatus struct {
-	ObservedGeneration int64      `json:"observedGeneration,omitempty"`
-	Conditions         Conditions `json:"conditions,omitempty"`
-	Available          int        `json:"available,omitempty"`
-}
-
-// Conditions is a named slice type, which keep.Status must accept like []metav1.Condition.
-type Conditions []metav1.Condition
-
-func (s *Site) DeepCopyObject() runtime.Object {
-	c := *s
-	s.DeepCopyInto(&c.ObjectMeta)
-	c.Status.Conditions = slices.Clone(s.Status.Conditions)
-	return &c
-}
-
-// newScheme knows Sites and the groups core and apps. Tests use Job as an unregistered kind.
-func newScheme() *runtime.Scheme {
-	scheme := runtime.NewScheme()
-	scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, &Site{})
-	utilruntime.Must(corev1.AddToScheme(scheme))
-	utilruntime.Must(appsv1.AddToScheme(scheme))
-	return scheme
-}
-
-// newSite returns a new fake client, and the Site default/blog that is stored in it.
-func newSite() (client.WithWatch, *Site) {
-	scheme := newScheme()
-	site := &Site{ObjectMeta: named("blog")}
-	site.Generation = 1
-	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(site).WithStatusSubresource(site).Build()
-	return c, site
-}
-
-// named returns the metadata of an object in the namespace "default".
-func named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "default", Name: name} }
-
-// must ends the test after an error. In another goroutine, such as a worker, use expect.ErrorIs.
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // check is for examples, which have no testing.T. The extra output makes the example fail.
 func check(err error) {
@@ -82,3 +21,13 @@ func check(err error) {
 		fmt.Println("unexpected error:", err)
 	}
 }
+
+// Site is the custom resource that the examples reconcile.
+type Site = keeptest.Site
+
+// The examples use these fixtures without naming a package that their readers cannot import.
+var (
+	named     = keeptest.Named
+	newScheme = keeptest.NewScheme
+	newSite   = keeptest.NewSite
+)

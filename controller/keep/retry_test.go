@@ -16,6 +16,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
@@ -26,56 +27,55 @@ import (
 // After an error, the next reconcile comes after the backoff or RequeueAfter, whichever is shorter.
 func TestRequeueAfterLimitsTheBackoff(t *testing.T) {
 	stalledErr := keep.Stalled("Stall", "stall")
-	terminalErr := reconcile.TerminalError(errTimeout)
+	terminalErr := reconcile.TerminalError(keeptest.ErrTimeout)
 	tests := map[string]struct {
 		err                         error
 		delay                       time.Duration // the RequeueAfter that comes with err
 		inFirstSecond, inSecondHour int32         // the expected reconciles
 	}{
-		"error":              {err: errTimeout, delay: time.Minute, inFirstSecond: 8, inSecondHour: 60},
+		"error":              {err: keeptest.ErrTimeout, delay: time.Minute, inFirstSecond: 8, inSecondHour: 60},
 		"stalled":            {err: stalledErr, delay: time.Minute, inFirstSecond: 8, inSecondHour: 60},
 		"terminal":           {err: terminalErr, delay: time.Minute, inFirstSecond: 1, inSecondHour: 60},
 		"terminal, no delay": {err: terminalErr, delay: 0, inFirstSecond: 1, inSecondHour: 0},
-		"long delay":         {err: errTimeout, delay: 24 * time.Hour, inFirstSecond: 8, inSecondHour: 3},
-		"negative delay":     {err: errTimeout, delay: -time.Minute, inFirstSecond: 8, inSecondHour: 3},
+		"long delay":         {err: keeptest.ErrTimeout, delay: 24 * time.Hour, inFirstSecond: 8, inSecondHour: 3},
+		"negative delay":     {err: keeptest.ErrTimeout, delay: -time.Minute, inFirstSecond: 8, inSecondHour: 3},
 	}
 	for name, tc := range tests {
-		runInBubble(t, name, func(t *testing.T) {
-			var operator siteOperator
-			work := workReturning(reconcile.Result{RequeueAfter: tc.delay}, tc.err)
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
+			var operator keeptest.SiteOperator
+			work := keeptest.WorkReturning(reconcile.Result{RequeueAfter: tc.delay}, tc.err)
 
-			operator.start(t, work, builder.IgnoreOwnStatus)
-			operator.wantReconciles(t, tc.inFirstSecond, time.Second)
+			operator.Start(t, work, builder.IgnoreOwnStatus)
+			operator.WantReconciles(t, tc.inFirstSecond, time.Second)
 
 			time.Sleep(time.Hour)
-			operator.reconciles.Store(0)
-			operator.wantReconciles(t, tc.inSecondHour, time.Hour)
+			operator.Reconciles.Store(0)
+			operator.WantReconciles(t, tc.inSecondHour, time.Hour)
 		})
 	}
 }
 
-// findNothing is the lookup of an external resource that never appears.
-func findNothing() (*int, error) { return nil, nil }
-
 // The backoff that builds up during CreateWait must not delay the next attempt.
 func TestStalledCreationIsSentAgainWhenCreateWaitEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var operator siteOperator
-		external := keep.External[int]{Condition: "Created", CreateWait: createWait, Find: findNothing, NoPlace: true, NoCluster: true}
+		var operator keeptest.SiteOperator
+		external := keep.External[int]{
+			Condition: "Created", CreateWait: keeptest.CreateWait, Find: keeptest.FindNothing, NoPlace: true, NoCluster: true,
+		}
 		sentAt := make(chan time.Time, 2)
 		create := func() error {
 			sentAt <- time.Now()
 			return keep.Stalled("NameTaken", "already exists")
 		}
 
-		operator.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+		operator.Start(t, func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 			_, err := external.Ensure(ctx, operator.Client, site, create)
 			return reconcile.Result{}, err
 		}, builder.IgnoreOwnStatus)
 		first, second := <-sentAt, <-sentAt
 
-		if got := second.Sub(first); got < createWait || got > createWait+time.Second {
-			t.Errorf("the second creation comes after %s, want %s and at most a second more", got, createWait)
+		if got := second.Sub(first); got < keeptest.CreateWait || got > keeptest.CreateWait+time.Second {
+			t.Errorf("the second creation comes after %s, want %s and at most a second more", got, keeptest.CreateWait)
 		}
 	})
 }
@@ -83,14 +83,14 @@ func TestStalledCreationIsSentAgainWhenCreateWaitEnds(t *testing.T) {
 // A short RequeueAfter does not override the pause that a busy API server asks for.
 func TestShortPollKeepsTheRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var operator siteOperator
+		var operator keeptest.SiteOperator
 		retryInAnHourErr := apierrors.NewTooManyRequests("slow down", 3600)
-		work := workReturning(reconcile.Result{RequeueAfter: time.Second}, retryInAnHourErr)
+		work := keeptest.WorkReturning(reconcile.Result{RequeueAfter: time.Second}, retryInAnHourErr)
 
-		operator.start(t, work, builder.IgnoreOwnStatus)
+		operator.Start(t, work, builder.IgnoreOwnStatus)
 
-		operator.wantReconciles(t, 1, 40*time.Second) // the first attempt
-		operator.wantReconciles(t, 1, time.Hour)      // one retry
+		operator.WantReconciles(t, 1, 40*time.Second) // the first attempt
+		operator.WantReconciles(t, 1, time.Hour)      // one retry
 	})
 }
 
@@ -103,19 +103,19 @@ func TestSiblingsKeepTheirBackoff(t *testing.T) {
 		NoPlace:    true,
 		NoCluster:  true,
 		CreateWait: time.Hour,
-		Find:       findNothing,
+		Find:       keeptest.FindNothing,
 		DidNothing: func(error) bool { return true },
 	}
 	for _, throughExternal := range []bool{false, true} {
-		runInBubble(t, fmt.Sprint("through External: ", throughExternal), func(t *testing.T) {
-			var operator siteOperator
+		keeptest.RunInBubble(t, fmt.Sprint("through External: ", throughExternal), func(t *testing.T) {
+			var operator keeptest.SiteOperator
 			var calls atomic.Int32
 			failingCall := func() error {
 				time.Sleep(10 * time.Millisecond) // lets the clock advance even in a busy loop
 				return fmt.Errorf("request %d", calls.Add(1))
 			}
-			operator.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-				if err := operator.List(ctx, &SiteList{}); err != nil {
+			operator.Start(t, func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
+				if err := operator.List(ctx, &keeptest.SiteList{}); err != nil {
 					return reconcile.Result{}, errors.Join(err, failingCall())
 				}
 				if !throughExternal {
@@ -125,7 +125,7 @@ func TestSiblingsKeepTheirBackoff(t *testing.T) {
 				return reconcile.Result{}, err
 			}, builder.IgnoreOwnStatus)
 
-			must(t, operator.Create(t.Context(), siteNamed("shop")))
+			keeptest.Must(t, operator.Create(t.Context(), keeptest.SiteNamed("shop")))
 			time.Sleep(10 * time.Second)
 
 			if got := calls.Load(); got > maxCalls {

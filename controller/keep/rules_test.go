@@ -11,13 +11,14 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 )
 
 // Apply rejects rules that are unknown, contradict each other, or do not fit the child.
 func TestBadRules(t *testing.T) {
-	set := newSet("x", &appsv1.DeploymentList{}, &corev1.PersistentVolumeClaimList{})
+	set := keeptest.NewSet("x", &appsv1.DeploymentList{}, &corev1.PersistentVolumeClaimList{})
 	deploymentWith := func(rules ...keep.Rule) client.Object {
-		return keep.With(&appsv1.Deployment{ObjectMeta: named("x")}, rules...)
+		return keep.With(&appsv1.Deployment{ObjectMeta: keeptest.Named("x")}, rules...)
 	}
 	const contradiction, noField = "use only one of them", "names no field"
 	tests := map[string]struct {
@@ -32,7 +33,7 @@ func TestBadRules(t *testing.T) {
 			wantErr: contradiction,
 		},
 		"Replace for a PVC": {
-			child:   keep.With(&corev1.PersistentVolumeClaim{ObjectMeta: named("x")}, keep.Replace),
+			child:   keep.With(&corev1.PersistentVolumeClaim{ObjectMeta: keeptest.Named("x")}, keep.Replace),
 			wantErr: "would destroy the data",
 		},
 		"empty path":          {child: deploymentWith(keep.Initial("")), wantErr: noField},
@@ -52,25 +53,25 @@ func TestBadRules(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
+			c, site := keeptest.NewSite()
 
 			err := set.Apply(t.Context(), c, site, tc.child)
 
-			wantError(t, err, tc.wantErr)
+			keeptest.WantError(t, err, tc.wantErr)
 		})
 	}
 }
 
 // A child keeps the rule Retain through a second call of With, and through DeepCopyObject.
 func TestRulesSurviveCopies(t *testing.T) {
-	c, site := newSite()
-	child := keep.With(configMap("home"), keep.Retain)
+	c, site := keeptest.NewSite()
+	child := keep.With(keeptest.ConfigMap("home"), keep.Retain)
 	child = keep.With(child, keep.Adopt)
 	child = child.DeepCopyObject().(client.Object)
-	must(t, configMapSet.Apply(t.Context(), c, site, child))
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, child))
 
 	// This call prunes all children that are not retained.
-	must(t, configMapSet.Apply(t.Context(), c, site))
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site))
 
-	wantConfigMaps(t, c, "home")
+	keeptest.WantConfigMaps(t, c, "home")
 }

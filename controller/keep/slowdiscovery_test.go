@@ -19,6 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/cluster"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -46,13 +47,13 @@ func clusterWithDiscoveryDelay(t *testing.T, delay time.Duration) cluster.Cluste
 			return nil, r.HTTP.Context().Err()
 		}
 	})
-	slow, err := cluster.New(server.Config(), func(o *cluster.Options) { o.Scheme = newScheme() })
-	must(t, err)
+	slow, err := cluster.New(server.Config(), func(o *cluster.Options) { o.Scheme = keeptest.NewScheme() })
+	keeptest.Must(t, err)
 	return slow
 }
 
 func startCluster(t *testing.T, c cluster.Cluster) {
-	runUntilTestEnds(t, c.Start)
+	keeptest.RunUntilTestEnds(t, c.Start)
 	synctest.Wait()
 }
 
@@ -66,8 +67,8 @@ func listPodsWithin(t *testing.T, reader client.Reader, timeout time.Duration) e
 func TestLaterAttemptFindsTheDiscoveryDone(t *testing.T) {
 	const timeout, delay = 2 * time.Second, 3 * time.Second
 	newClient := func(t *testing.T) client.Client {
-		c, err := client.New(clusterWithDiscoveryDelay(t, delay).GetConfig(), client.Options{Scheme: newScheme()})
-		must(t, err)
+		c, err := client.New(clusterWithDiscoveryDelay(t, delay).GetConfig(), client.Options{Scheme: keeptest.NewScheme()})
+		keeptest.Must(t, err)
 		return c
 	}
 	setups := map[string]func(*testing.T) callsByName{
@@ -81,7 +82,7 @@ func TestLaterAttemptFindsTheDiscoveryDone(t *testing.T) {
 	}
 	for setup, callsOnNewCluster := range setups {
 		for method := range callsOnNewCluster(t) {
-			runInBubble(t, setup+"/"+method, func(t *testing.T) {
+			keeptest.RunInBubble(t, setup+"/"+method, func(t *testing.T) {
 				call := callsOnNewCluster(t)[method]
 
 				firstErr := callWithTimeout(t, timeout, call)
@@ -112,7 +113,7 @@ func repeatableCalls(t *testing.T, c client.Client) callsByName {
 
 func TestTimeoutOfOneCallerFailsNoOther(t *testing.T) {
 	for _, cached := range []bool{true, false} {
-		runInBubble(t, fmt.Sprintf("cached=%t", cached), func(t *testing.T) {
+		keeptest.RunInBubble(t, fmt.Sprintf("cached=%t", cached), func(t *testing.T) {
 			slow := clusterWithDiscoveryDelay(t, 4*time.Second)
 			startCluster(t, slow)
 			reader := slow.GetAPIReader()
@@ -127,7 +128,7 @@ func TestTimeoutOfOneCallerFailsNoOther(t *testing.T) {
 			secondErr := listPodsWithin(t, reader, time.Minute)
 
 			expect.ErrorIs(t, "List with a long timeout", secondErr, nil)
-			wantError(t, <-firstErr, "deadline exceeded")
+			keeptest.WantError(t, <-firstErr, "deadline exceeded")
 		})
 	}
 }
@@ -136,11 +137,11 @@ func TestCacheFinishesADiscoveryThatNoCallerWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := clusterWithDiscoveryDelay(t, 4*time.Second)
 		startCluster(t, slow)
-		wantError(t, listPodsWithin(t, slow.GetCache(), time.Second), "deadline exceeded")
+		keeptest.WantError(t, listPodsWithin(t, slow.GetCache(), time.Second), "deadline exceeded")
 
 		time.Sleep(time.Minute)
 
-		must(t, listPodsWithin(t, slow.GetCache(), time.Second))
+		keeptest.Must(t, listPodsWithin(t, slow.GetCache(), time.Second))
 	})
 }
 
@@ -148,7 +149,7 @@ func TestCacheFinishesADiscoveryThatNoCallerWaitsFor(t *testing.T) {
 // time limit of the discovery ends such a call.
 func TestInformerIsAddedWithoutAUsableContext(t *testing.T) {
 	for method := range informerCalls(nil) {
-		runInBubble(t, method, func(t *testing.T) {
+		keeptest.RunInBubble(t, method, func(t *testing.T) {
 			var nilCtx context.Context
 			cancelled, cancel := context.WithCancel(t.Context())
 			cancel()
@@ -178,7 +179,7 @@ func TestCallsThatGiveUpOnDiscoveryDoNotPileUp(t *testing.T) {
 		before := runtime.NumGoroutine()
 
 		for range calls {
-			wantError(t, listPodsWithin(t, reader, time.Millisecond), "deadline exceeded")
+			keeptest.WantError(t, listPodsWithin(t, reader, time.Millisecond), "deadline exceeded")
 		}
 		synctest.Wait()
 

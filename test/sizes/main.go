@@ -50,6 +50,8 @@ var wherry = layout{
 		"compat":                      notShipped,
 		"examples":                    notShipped,
 		"test":                        notShipped,
+
+		"controller/keep/internal/keeptest": notShipped,
 	},
 }
 

@@ -51,7 +51,7 @@ func suggestion(folders []string, pattern string) string {
 
 // testersOf guesses where packages without tests are tested: in the nearest parent directory that
 // has tests, and in the integration package named after that parent. For
-// controller/keep/internal/children, it returns controller/keep and test/integration/keep.
+// controller/keep/internal/keeptest, it returns controller/keep and test/integration/keep.
 func testersOf(root string, folders []string) (testers []string) {
 	for _, folder := range folders {
 		parent := path.Dir(folder)

@@ -58,7 +58,7 @@ func TestErrorSaysWhereTheTestsAre(t *testing.T) {
 			want: "no tests of its own. Try:\n  make test PKG='./cache ./test/integration/cache'\n",
 		},
 		"tests two levels up": {
-			pkg:  "./controller/keep/internal/children",
+			pkg:  "./controller/keep/internal/keeptest",
 			want: "make test PKG='./controller/keep ./test/integration/keep'\n",
 		},
 		"test in another package": {

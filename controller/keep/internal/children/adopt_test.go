@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"errors"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -25,26 +26,26 @@ import (
 
 // adoptableStates lists the states from which the ConfigMap "home" can become a child. Each
 // function stores the ConfigMap, and returns the rule that is needed to adopt it.
-var adoptableStates = map[string]func(f *fixture) keep.Rule{
-	"never owned": func(f *fixture) keep.Rule {
-		f.createAsUser(configMap("home"))
+var adoptableStates = map[string]func(f *keeptest.Fixture) keep.Rule{
+	"never owned": func(f *keeptest.Fixture) keep.Rule {
+		f.CreateAsUser(keeptest.ConfigMap("home"))
 		return keep.Adopt
 	},
-	"owner reference removed": func(f *fixture) keep.Rule {
-		f.mustApply(configMap("home"))
-		f.patchAsUser(configMap("home"), removeOwners)
+	"owner reference removed": func(f *keeptest.Fixture) keep.Rule {
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveOwners)
 		return keep.Adopt
 	},
-	"retained": func(f *fixture) keep.Rule {
-		f.mustApply(retained(configMap("home")))
-		return noRule
+	"retained": func(f *keeptest.Fixture) keep.Rule {
+		f.MustApply(keeptest.Retained(keeptest.ConfigMap("home")))
+		return keeptest.NoRule
 	},
-	"orphaned by an earlier Site of the same name": func(f *fixture) keep.Rule {
-		earlier := siteNamed("blog")
+	"orphaned by an earlier Site of the same name": func(f *keeptest.Fixture) keep.Rule {
+		earlier := keeptest.SiteNamed("blog")
 		earlier.UID = "earlier"
-		must(f.t, f.set.Apply(f.t.Context(), f, earlier, configMap("home")))
-		f.patchAsUser(configMap("home"), removeOwners)
-		return noRule
+		keeptest.Must(f.T, f.Set.Apply(f.T.Context(), f, earlier, keeptest.ConfigMap("home")))
+		f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveOwners)
+		return keeptest.NoRule
 	},
 }
 
@@ -54,13 +55,13 @@ type adoptionCase struct {
 }
 
 // forEachAdoption runs test for each of adoptableStates, with and without the rule Once.
-func forEachAdoption(t *testing.T, test func(*testing.T, *fixture, adoptionCase)) {
+func forEachAdoption(t *testing.T, test func(*testing.T, *keeptest.Fixture, adoptionCase)) {
 	for name, store := range adoptableStates {
-		for verb, updateRule := range map[string]keep.Rule{"apply": noRule, "patch": keep.Once} {
+		for verb, updateRule := range map[string]keep.Rule{"apply": keeptest.NoRule, "patch": keep.Once} {
 			t.Run(name+"/"+verb, func(t *testing.T) {
-				f := newFixture(t)
+				f := keeptest.NewFixture(t)
 				adoptionRule := store(f)
-				child := keep.With(configMapWithText("home", "ours"), adoptionRule, updateRule)
+				child := keep.With(keeptest.ConfigMapWithText("home", "ours"), adoptionRule, updateRule)
 				test(t, f, adoptionCase{child: child, writeRequest: verb + " ConfigMap home"})
 			})
 		}
@@ -70,80 +71,80 @@ func forEachAdoption(t *testing.T, test func(*testing.T, *fixture, adoptionCase)
 // The garbage collector would delete an object that a deleted owner adopts. Neither the cache nor
 // the operator's copy of the Site shows the deletion here, so Apply has to ask the server.
 func TestDeletedOwnerAdoptsNothing(t *testing.T) {
-	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
-		existing := f.reload(configMap("home"))
-		f.freezeCacheWith(f.site, existing)
+	forEachAdoption(t, func(t *testing.T, f *keeptest.Fixture, tc adoptionCase) {
+		existing := f.Reload(keeptest.ConfigMap("home"))
+		f.FreezeCacheWith(f.Site, existing)
 
 		// The Site is terminating.
-		f.deleteAsUser(siteNamed("blog"))
-		wantReason(t, f.apply(tc.child), "Deleting")
-		f.wantUnchanged(existing)
+		f.DeleteAsUser(keeptest.SiteNamed("blog"))
+		keeptest.WantReason(t, f.ApplyChildren(tc.child), "Deleting")
+		f.WantUnchanged(existing)
 
 		// The Site is gone.
-		f.patchAsUser(siteNamed("blog"), removeFinalizers)
-		wantReason(t, f.apply(tc.child), "Deleting")
-		f.wantUnchanged(existing)
+		f.PatchAsUser(keeptest.SiteNamed("blog"), keeptest.RemoveFinalizers)
+		keeptest.WantReason(t, f.ApplyChildren(tc.child), "Deleting")
+		f.WantUnchanged(existing)
 
 		// Another Site has its name.
-		f.createAsUser(siteNamed("blog"))
-		wantReason(t, f.apply(tc.child), "Deleting")
-		f.wantUnchanged(existing)
+		f.CreateAsUser(keeptest.SiteNamed("blog"))
+		keeptest.WantReason(t, f.ApplyChildren(tc.child), "Deleting")
+		f.WantUnchanged(existing)
 	})
 }
 
 // If any request of an adoption fails, the object stays as it is until a retry succeeds.
 func TestAdoptionWaitsForTheServer(t *testing.T) {
-	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
-		existing := f.reload(configMap("home"))
+	forEachAdoption(t, func(t *testing.T, f *keeptest.Fixture, tc adoptionCase) {
+		existing := f.Reload(keeptest.ConfigMap("home"))
 
 		for _, request := range []string{"live get Site blog", "live get ConfigMap home", tc.writeRequest} {
-			f.failRequest(request, errUnavailable)
-			wantUnavailable(t, f.apply(tc.child))
-			f.wantUnchanged(existing)
-			f.stopFailing()
+			f.FailRequest(request, keeptest.ErrUnavailable)
+			keeptest.WantUnavailable(t, f.ApplyChildren(tc.child))
+			f.WantUnchanged(existing)
+			f.StopFailing()
 		}
 
-		f.mustApply(tc.child)
-		f.wantOwners(configMap("home"), "blog")
+		f.MustApply(tc.child)
+		f.WantOwners(keeptest.ConfigMap("home"), "blog")
 	})
 }
 
 // Another controller that adopts the object between our read and our write wins.
 func TestQuickerOwnerKeepsTheObject(t *testing.T) {
-	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
-		theirs := configMap("home")
-		f.beforeNext(tc.writeRequest, func() { f.patchAsUser(theirs, setOtherController) })
+	forEachAdoption(t, func(t *testing.T, f *keeptest.Fixture, tc adoptionCase) {
+		theirs := keeptest.ConfigMap("home")
+		f.BeforeNext(tc.writeRequest, func() { f.PatchAsUser(theirs, keeptest.SetOtherController) })
 
-		err := f.apply(tc.child)
+		err := f.ApplyChildren(tc.child)
 
-		wantReason(t, err, "NameTaken")
-		f.wantUnchanged(theirs)
+		keeptest.WantReason(t, err, "NameTaken")
+		f.WantUnchanged(theirs)
 	})
 }
 
 func TestDeletedObjectIsNotAdopted(t *testing.T) {
-	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
-		f.makeTerminating(configMap("home"))
+	forEachAdoption(t, func(t *testing.T, f *keeptest.Fixture, tc adoptionCase) {
+		f.MakeTerminating(keeptest.ConfigMap("home"))
 
-		err := f.apply(tc.child)
+		err := f.ApplyChildren(tc.child)
 
-		wantError(t, err, "still being deleted")
-		f.wantNoOwners(configMap("home"))
+		keeptest.WantError(t, err, "still being deleted")
+		f.WantNoOwners(keeptest.ConfigMap("home"))
 	})
 }
 
 func TestAdoptionGivesUpAfterFiveConflicts(t *testing.T) {
-	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
+	forEachAdoption(t, func(t *testing.T, f *keeptest.Fixture, tc adoptionCase) {
 		attempts := 0
-		f.onRequest(tc.writeRequest, func() error {
+		f.OnRequest(tc.writeRequest, func() error {
 			attempts++
-			f.patchAsUser(configMap("home"), fmt.Sprintf(`{"data":{"count":"%d"}}`, attempts))
+			f.PatchAsUser(keeptest.ConfigMap("home"), fmt.Sprintf(`{"data":{"count":"%d"}}`, attempts))
 			return nil
 		})
 
-		err := f.apply(tc.child)
+		err := f.ApplyChildren(tc.child)
 
-		wantConflict(t, err)
+		keeptest.WantConflict(t, err)
 		expect.Equal(t, "attempts", attempts, 5)
 	})
 }
@@ -151,21 +152,21 @@ func TestAdoptionGivesUpAfterFiveConflicts(t *testing.T) {
 // Adoption removes the fields that were written under the operator's field manager. Finalizers and
 // owner references must stay, because other controllers often use the same manager name.
 func TestAdoptionKeepsFinalizersAndOtherOwners(t *testing.T) {
-	for rule, wantText := range map[keep.Rule]string{noRule: "", keep.Once: "old"} {
+	for rule, wantText := range map[keep.Rule]string{keeptest.NoRule: "", keep.Once: "old"} {
 		t.Run("rule="+string(rule), func(t *testing.T) {
-			f := newFixture(t)
-			existing := configMapWithText("home", "old")
+			f := keeptest.NewFixture(t)
+			existing := keeptest.ConfigMapWithText("home", "old")
 			existing.Finalizers = []string{"example.com/other"}
 			existing.OwnerReferences = []metav1.OwnerReference{
 				{Kind: "Pod", Name: "first", UID: "first"},
 				{Kind: "Pod", Name: "second", UID: "second"},
 			}
-			must(t, f.Create(t.Context(), existing, client.FieldOwner(f.set.FieldOwner)))
-			child := configMap("home")
+			keeptest.Must(t, f.Create(t.Context(), existing, client.FieldOwner(f.Set.FieldOwner)))
+			child := keeptest.ConfigMap("home")
 
-			f.mustApply(keep.With(child, keep.Adopt, rule))
+			f.MustApply(keep.With(child, keep.Adopt, rule))
 
-			f.wantOwners(configMap("home"), "blog", "first", "second")
+			f.WantOwners(keeptest.ConfigMap("home"), "blog", "first", "second")
 			expect.Equal(t, "finalizers", child.Finalizers, []string{"example.com/other"})
 			expect.Equal(t, "text", child.Data["text"], wantText)
 		})
@@ -175,74 +176,74 @@ func TestAdoptionKeepsFinalizersAndOtherOwners(t *testing.T) {
 // Whatever a stale cache shows, Apply must not write to an object that is not its child.
 func TestStaleCacheTakesNobodysObject(t *testing.T) {
 	t.Run("the cache shows a free name", func(t *testing.T) {
-		f := newFixture(t)
-		f.freezeEmptyCache()
-		theirs := configMap("home")
-		f.createAsUser(theirs)
+		f := keeptest.NewFixture(t)
+		f.FreezeEmptyCache()
+		theirs := keeptest.ConfigMap("home")
+		f.CreateAsUser(theirs)
 
-		err := f.apply(configMap("home"))
+		err := f.ApplyChildren(keeptest.ConfigMap("home"))
 
-		wantReason(t, err, "NameTaken")
-		f.wantUnchanged(theirs)
+		keeptest.WantReason(t, err, "NameTaken")
+		f.WantUnchanged(theirs)
 	})
 	t.Run("the cache shows a child that is gone", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		f.freezeCacheWith(configMap("home"))
-		f.deleteAsUser(configMap("home"))
-		theirs := configMap("home")
-		f.createAsUser(theirs)
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FreezeCacheWith(keeptest.ConfigMap("home"))
+		f.DeleteAsUser(keeptest.ConfigMap("home"))
+		theirs := keeptest.ConfigMap("home")
+		f.CreateAsUser(theirs)
 
-		err := f.apply(configMap("home"))
+		err := f.ApplyChildren(keeptest.ConfigMap("home"))
 
-		wantReason(t, err, "NameTaken")
-		f.wantUnchanged(theirs)
+		keeptest.WantReason(t, err, "NameTaken")
+		f.WantUnchanged(theirs)
 	})
 	t.Run("the cache shows a child that has since been orphaned", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		f.freezeCacheWith(configMap("home"))
-		f.startDeletingSite()
-		f.patchAsUser(configMap("home"), removeOwners)
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FreezeCacheWith(keeptest.ConfigMap("home"))
+		f.StartDeletingSite()
+		f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveOwners)
 
-		err := f.apply(configMap("home"))
+		err := f.ApplyChildren(keeptest.ConfigMap("home"))
 
-		wantReason(t, err, "NameTaken")
-		f.wantNoOwners(configMap("home"))
+		keeptest.WantReason(t, err, "NameTaken")
+		f.WantNoOwners(keeptest.ConfigMap("home"))
 	})
 }
 
 // A Job that is deleted after its run would be created and run again.
 func TestAdoptedJobLosesItsTTL(t *testing.T) {
-	f := newFixture(t)
-	job := &batchv1.Job{ObjectMeta: named("migrate")}
-	job.Spec = batchv1.JobSpec{Template: podTemplate("db"), TTLSecondsAfterFinished: new(int32(60))}
-	f.createAsUser(job.DeepCopy())
+	f := keeptest.NewFixture(t)
+	job := &batchv1.Job{ObjectMeta: keeptest.Named("migrate")}
+	job.Spec = batchv1.JobSpec{Template: keeptest.PodTemplate("db"), TTLSecondsAfterFinished: new(int32(60))}
+	f.CreateAsUser(job.DeepCopy())
 
-	f.mustApply(keep.With(job, keep.Adopt, keep.Once))
+	f.MustApply(keep.With(job, keep.Adopt, keep.Once))
 
-	f.wantUnchanged(job) // Apply has filled job with the stored version
+	f.WantUnchanged(job) // Apply has filled job with the stored version
 	expect.Equal(t, "ttlSecondsAfterFinished", job.Spec.TTLSecondsAfterFinished, nil)
 }
 
 // The error suggests a controller reference only where that would help.
 func TestAdviceForATakenName(t *testing.T) {
-	labeled := configMap("home")
-	labeled.Labels = map[string]string{ownerLabel: "other"}
+	labeled := keeptest.ConfigMap("home")
+	labeled.Labels = map[string]string{keeptest.OwnerLabel: "other"}
 	tests := map[string]struct {
 		existing   client.Object
 		wantSuffix string
 	}{
-		"unowned":           {existing: configMap("home"), wantSuffix: "or give it a controller reference"},
+		"unowned":           {existing: keeptest.ConfigMap("home"), wantSuffix: "or give it a controller reference"},
 		"another owner":     {existing: labeled, wantSuffix: "another owner: use another name"},
-		"another namespace": {existing: teamPVC(), wantSuffix: "blog: use another name"},
+		"another namespace": {existing: keeptest.TeamPVC(), wantSuffix: "blog: use another name"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.createAsUser(clone(tc.existing))
+			f := keeptest.NewFixture(t)
+			f.CreateAsUser(keeptest.Clone(tc.existing))
 
-			err := f.apply(tc.existing)
+			err := f.ApplyChildren(tc.existing)
 
 			if !strings.HasSuffix(fmt.Sprint(err), tc.wantSuffix) {
 				t.Errorf("got %v, want it to end with %q", err, tc.wantSuffix)
@@ -253,10 +254,10 @@ func TestAdviceForATakenName(t *testing.T) {
 
 // With a controller reference, somebody else's PVC would be deleted together with the Site.
 func TestTakenNameOfDataAdvisesNoReference(t *testing.T) {
-	f := newFixture(t)
-	f.createAsUser(newPVC("default", "data", "1Gi"))
+	f := keeptest.NewFixture(t)
+	f.CreateAsUser(keeptest.NewPVC("default", "data", "1Gi"))
 
-	err := f.apply(newPVC("default", "data", "1Gi"))
+	err := f.ApplyChildren(keeptest.NewPVC("default", "data", "1Gi"))
 
 	expect.Equal(t, "error", fmt.Sprint(err), "PersistentVolumeClaim default/data: "+
 		"the object exists and is not controlled by Site blog: use another name")
@@ -265,33 +266,33 @@ func TestTakenNameOfDataAdvisesNoReference(t *testing.T) {
 // With Once, adoption adds keep's labels and the controller reference, and changes nothing else.
 func TestAdoptionWithOnceWritesOnlyTheMarks(t *testing.T) {
 	t.Run("without permission to get the object", func(t *testing.T) {
-		f := newFixture(t)
-		ordinaryChild := configMap("home") // shows which labels to expect
-		f.mustApply(ordinaryChild)
-		f.deleteAsUser(configMap("home"))
-		f.createAsUser(configMapWithText("home", "old"))
+		f := keeptest.NewFixture(t)
+		ordinaryChild := keeptest.ConfigMap("home") // shows which labels to expect
+		f.MustApply(ordinaryChild)
+		f.DeleteAsUser(keeptest.ConfigMap("home"))
+		f.CreateAsUser(keeptest.ConfigMapWithText("home", "old"))
 		forbiddenErr := apierrors.NewForbidden(schema.GroupResource{}, "home", errors.New("no role"))
-		f.failRequest("live get ConfigMap home", forbiddenErr)
-		adopted := configMapWithText("home", "new")
+		f.FailRequest("live get ConfigMap home", forbiddenErr)
+		adopted := keeptest.ConfigMapWithText("home", "new")
 		adopted.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "other", UID: "other"}}
 
-		f.mustApply(keep.With(adopted, keep.Adopt, keep.Once))
+		f.MustApply(keep.With(adopted, keep.Adopt, keep.Once))
 
 		expect.Equal(t, "labels", adopted.Labels, ordinaryChild.Labels)
 		expect.Equal(t, "text", adopted.Data["text"], "old")
-		expect.Equal(t, "patch has the other owner", strings.Contains(f.lastBody["patch"], "other"), false)
-		f.wantOwners(adopted, "blog")
+		expect.Equal(t, "patch has the other owner", strings.Contains(f.LastBody["patch"], "other"), false)
+		f.WantOwners(adopted, "blog")
 	})
 	t.Run("a policy denies the patch", func(t *testing.T) {
-		f := newFixture(t)
-		existing := configMapWithText("home", "old")
-		f.createLegacyChild(existing)
-		f.failRequest("patch ConfigMap home", errDenied)
+		f := keeptest.NewFixture(t)
+		existing := keeptest.ConfigMapWithText("home", "old")
+		f.CreateLegacyChild(existing)
+		f.FailRequest("patch ConfigMap home", keeptest.ErrDenied)
 
-		err := f.apply(keep.With(configMapWithText("home", "new"), keep.Once))
+		err := f.ApplyChildren(keep.With(keeptest.ConfigMapWithText("home", "new"), keep.Once))
 
-		wantReason(t, err, "Refused")
-		f.wantUnchanged(existing)
+		keeptest.WantReason(t, err, "Refused")
+		f.WantUnchanged(existing)
 	})
 }
 
@@ -300,22 +301,22 @@ func TestAdoptionWithOnceWritesOnlyTheMarks(t *testing.T) {
 func TestInterruptedTakeOverIsFinished(t *testing.T) {
 	for name, oldLabels := range map[string]map[string]string{
 		"without a set label":     {"old": "x"},
-		"with a copied set label": {"old": "x", setLabel: "copied"},
+		"with a copied set label": {"old": "x", keeptest.SetLabel: "copied"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			existing := configMapWithText("home", "old")
+			f := keeptest.NewFixture(t)
+			existing := keeptest.ConfigMapWithText("home", "old")
 			existing.Labels = maps.Clone(oldLabels)
-			f.createLegacyChild(existing)
+			f.CreateLegacyChild(existing)
 
-			f.failRequest("patch ConfigMap home", errDenied)
-			wantReason(t, f.apply(configMap("home")), "Refused")
-			f.reload(existing)
+			f.FailRequest("patch ConfigMap home", keeptest.ErrDenied)
+			keeptest.WantReason(t, f.ApplyChildren(keeptest.ConfigMap("home")), "Refused")
+			f.Reload(existing)
 			expect.Equal(t, "labels, with the owner label added", len(existing.Labels), len(oldLabels)+1)
 
-			f.stopFailing()
-			child := configMap("home")
-			f.mustApply(child)
+			f.StopFailing()
+			child := keeptest.ConfigMap("home")
+			f.MustApply(child)
 			expect.Equal(t, "keys in data", len(child.Data), 0)
 			expect.Equal(t, "labels, only keep's two", len(child.Labels), 2)
 		})
@@ -324,19 +325,19 @@ func TestInterruptedTakeOverIsFinished(t *testing.T) {
 
 // A policy may deny every write to an old child until an apply has corrected its content.
 func TestChildThatAPolicyRejectsIsTakenOver(t *testing.T) {
-	for rule, wantOwners := range map[keep.Rule][]string{noRule: {"blog"}, keep.Retain: nil} {
+	for rule, wantOwners := range map[keep.Rule][]string{keeptest.NoRule: {"blog"}, keep.Retain: nil} {
 		t.Run("rule="+string(rule), func(t *testing.T) {
-			f := newFixture(t)
-			existing := configMapWithText("home", "forbidden")
+			f := keeptest.NewFixture(t)
+			existing := keeptest.ConfigMapWithText("home", "forbidden")
 			existing.Data["dropped"] = "x"
-			f.createLegacyChild(existing)
-			f.failRequest("patch ConfigMap home", errDenied)
-			f.beforeNext("apply ConfigMap home", f.stopFailing)
-			child := configMapWithText("home", "allowed")
+			f.CreateLegacyChild(existing)
+			f.FailRequest("patch ConfigMap home", keeptest.ErrDenied)
+			f.BeforeNext("apply ConfigMap home", f.StopFailing)
+			child := keeptest.ConfigMapWithText("home", "allowed")
 
-			f.mustApply(keep.With(child, rule))
+			f.MustApply(keep.With(child, rule))
 
-			f.wantOwners(child, wantOwners...)
+			f.WantOwners(child, wantOwners...)
 			expect.Equal(t, "data", child.Data, map[string]string{"text": "allowed"})
 		})
 	}

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -20,9 +21,9 @@ import (
 // depend on the answers of a real server.
 
 // recordChanges sets OnChange. The result gets a text such as "created ConfigMap a" for each call.
-func (f *fixture) recordChanges() *[]string {
+func recordChanges(f *keeptest.Fixture) *[]string {
 	var changes []string
-	f.set.OnChange = func(_ context.Context, c keep.Change) {
+	f.Set.OnChange = func(_ context.Context, c keep.Change) {
 		changes = append(changes, fmt.Sprintf("%s %s %s", c.Action, c.Child.Kind, c.Child.Name))
 	}
 	return &changes
@@ -40,14 +41,14 @@ func TestOnChangeOmitsAFailedWrite(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.mustApply(configMapWithText("changed", "1"), configMap("old"))
-			changes := f.recordChanges()
-			f.failRequest(tc.failing, errUnavailable)
+			f := keeptest.NewFixture(t)
+			f.MustApply(keeptest.ConfigMapWithText("changed", "1"), keeptest.ConfigMap("old"))
+			changes := recordChanges(f)
+			f.FailRequest(tc.failing, keeptest.ErrUnavailable)
 
-			err := f.apply(configMap("new"), configMapWithText("changed", "2"))
+			err := f.ApplyChildren(keeptest.ConfigMap("new"), keeptest.ConfigMapWithText("changed", "2"))
 
-			wantUnavailable(t, err)
+			keeptest.WantUnavailable(t, err)
 			expect.Equal(t, "changes", *changes, tc.want)
 		})
 	}
@@ -55,31 +56,31 @@ func TestOnChangeOmitsAFailedWrite(t *testing.T) {
 
 // OnChange runs after all writes, so that even its panic cannot leave the work half done.
 func TestOnChangeRunsAfterAllWrites(t *testing.T) {
-	f := newFixture(t)
-	f.mustApply(configMap("old"))
-	f.set.OnChange = func(context.Context, keep.Change) { panic("nil recorder") }
+	f := keeptest.NewFixture(t)
+	f.MustApply(keeptest.ConfigMap("old"))
+	f.Set.OnChange = func(context.Context, keep.Change) { panic("nil recorder") }
 
 	func() {
 		defer func() { expect.Equal(t, "recovered panic", recover(), "nil recorder") }()
-		f.mustApply(configMap("a"), configMap("b"))
+		f.MustApply(keeptest.ConfigMap("a"), keeptest.ConfigMap("b"))
 	}()
 
-	f.wantConfigMaps("a", "b")
+	f.WantConfigMaps("a", "b")
 }
 
 // A Change names the owner and the stored child, and shares no memory with the caller's child.
 func TestChangeDescribesTheChild(t *testing.T) {
-	f := newFixture(t)
+	f := keeptest.NewFixture(t)
 	var got keep.Change
-	f.set.OnChange = func(ctx context.Context, c keep.Change) {
-		expect.Equal(t, "has the caller's context", ctx == f.ctx, true)
+	f.Set.OnChange = func(ctx context.Context, c keep.Change) {
+		expect.Equal(t, "has the caller's context", ctx == f.Context, true)
 		got = c
 	}
-	child := configMap("home")
+	child := keeptest.ConfigMap("home")
 
-	f.mustApply(child)
+	f.MustApply(child)
 
-	expect.Equal(t, "has the caller's owner", got.Owner == client.Object(f.site), true)
+	expect.Equal(t, "has the caller's owner", got.Owner == client.Object(f.Site), true)
 	expect.Equal(t, "action", got.Action, keep.Created)
 	expect.Equal(t, "kind", got.Child.GroupVersionKind(), corev1.SchemeGroupVersion.WithKind("ConfigMap"))
 	expect.Equal(t, "metadata", got.Child.ObjectMeta, child.ObjectMeta)
@@ -90,13 +91,13 @@ func TestChangeDescribesTheChild(t *testing.T) {
 
 // A deletion is reported once, even if a finalizer holds the child during several calls.
 func TestOnChangeCoversDelete(t *testing.T) {
-	f := newFixture(t)
-	f.mustApply(configMap("held"), configMap("plain"), configMap("saved"))
-	f.patchAsUser(configMap("held"), setOtherFinalizer)
-	changes := f.recordChanges()
+	f := keeptest.NewFixture(t)
+	f.MustApply(keeptest.ConfigMap("held"), keeptest.ConfigMap("plain"), keeptest.ConfigMap("saved"))
+	f.PatchAsUser(keeptest.ConfigMap("held"), keeptest.SetOtherFinalizer)
+	changes := recordChanges(f)
 
 	for range 2 {
-		wantReason(t, f.deleteChildren(retained(configMap("saved"))), "ChildDeleting")
+		keeptest.WantReason(t, f.DeleteChildren(keeptest.Retained(keeptest.ConfigMap("saved"))), "ChildDeleting")
 	}
 
 	expect.Equal(t, "changes", *changes, []string{"updated ConfigMap saved", "deleted ConfigMap held", "deleted ConfigMap plain"})
@@ -104,14 +105,14 @@ func TestOnChangeCoversDelete(t *testing.T) {
 
 // With a current cache, OnChange costs no request. Without it, a retained child needs no lock.
 func TestOnChangeCostsNoRequest(t *testing.T) {
-	requests := func(f *fixture) (verbs []string, lastIsLocked bool) {
-		f.mustApply(configMapWithText("a", "1"), configMapWithText("b", "1"), configMap("old"))
-		f.mustApply(configMapWithText("a", "2"), retained(configMapWithText("b", "1")))
-		must(t, f.deleteChildren())
-		return f.sentVerbs, strings.Contains(f.lastBody["apply"], "resourceVersion")
+	requests := func(f *keeptest.Fixture) (verbs []string, lastIsLocked bool) {
+		f.MustApply(keeptest.ConfigMapWithText("a", "1"), keeptest.ConfigMapWithText("b", "1"), keeptest.ConfigMap("old"))
+		f.MustApply(keeptest.ConfigMapWithText("a", "2"), keeptest.Retained(keeptest.ConfigMapWithText("b", "1")))
+		keeptest.Must(t, f.DeleteChildren())
+		return f.SentVerbs, strings.Contains(f.LastBody["apply"], "resourceVersion")
 	}
-	plain, reporting := newFixture(t), newFixture(t)
-	reporting.recordChanges()
+	plain, reporting := keeptest.NewFixture(t), keeptest.NewFixture(t)
+	recordChanges(reporting)
 
 	plainVerbs, plainIsLocked := requests(plain)
 	reportingVerbs, reportingIsLocked := requests(reporting)

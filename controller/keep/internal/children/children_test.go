@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"context"
@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -28,13 +29,13 @@ import (
 
 // Apply validates all children first, so one bad child prevents both creating and pruning.
 func TestBadChildWritesNothing(t *testing.T) {
-	generatedName := configMap("")
+	generatedName := keeptest.ConfigMap("")
 	generatedName.GenerateName = "x-"
-	withUID := configMap("x")
+	withUID := keeptest.ConfigMap("x")
 	withUID.UID = "1"
-	withVersion := configMap("x")
+	withVersion := keeptest.ConfigMap("x")
 	withVersion.ResourceVersion = "1"
-	controlled := configMap("x")
+	controlled := keeptest.ConfigMap("x")
 	controlled.OwnerReferences = []metav1.OwnerReference{{Name: "y", Controller: new(true)}}
 	inNamespace := func(namespace string) client.Object {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "x"}}
@@ -44,11 +45,11 @@ func TestBadChildWritesNothing(t *testing.T) {
 		wantErr string
 	}{
 		"nil":               {child: (*corev1.ConfigMap)(nil), wantErr: "a child is nil"},
-		"duplicate":         {child: configMap("good"), wantErr: "desired twice"},
-		"not in Kinds":      {child: secretNamed("s"), wantErr: "add an empty list of it"},
+		"duplicate":         {child: keeptest.ConfigMap("good"), wantErr: "desired twice"},
+		"not in Kinds":      {child: keeptest.SecretNamed("s"), wantErr: "add an empty list of it"},
 		"generateName":      {child: generatedName, wantErr: "cannot use generateName"},
 		"UID":               {child: withUID, wantErr: "read or applied before"},
-		"invalid name":      {child: configMap("a/b"), wantErr: "may not contain '/'"},
+		"invalid name":      {child: keeptest.ConfigMap("a/b"), wantErr: "may not contain '/'"},
 		"resourceVersion":   {child: withVersion, wantErr: "build a new one"},
 		"other namespace":   {child: inNamespace("other"), wantErr: "only objects in that namespace"},
 		"invalid namespace": {child: inNamespace("Bad_NS"), wantErr: "no namespace can have"},
@@ -57,13 +58,13 @@ func TestBadChildWritesNothing(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
-			must(t, configMapSet.Apply(t.Context(), c, site, configMap("old")))
+			c, site := keeptest.NewSite()
+			keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMap("old")))
 
-			err := configMapSet.Apply(t.Context(), c, site, configMap("good"), tc.child)
+			err := keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMap("good"), tc.child)
 
-			wantError(t, err, tc.wantErr)
-			wantConfigMaps(t, c, "old")
+			keeptest.WantError(t, err, tc.wantErr)
+			keeptest.WantConfigMaps(t, c, "old")
 		})
 	}
 }
@@ -71,16 +72,16 @@ func TestBadChildWritesNothing(t *testing.T) {
 // An unusable set or owner gets an error that names the problem.
 func TestBadSet(t *testing.T) {
 	ctx := t.Context()
-	c, site := newSite()
-	nilKind := newSet("x", nil)
-	unregisteredKind := newSet("x", &batchv1.JobList{})
+	c, site := keeptest.NewSite()
+	nilKind := keeptest.NewSet("x", nil)
+	unregisteredKind := keeptest.NewSet("x", &batchv1.JobList{})
 	unregisteredOwner := &batchv1.Job{}
 
-	wantError(t, keep.Children{}.Apply(ctx, c, site), "FieldOwner is empty")
-	wantError(t, nilKind.Apply(ctx, c, site), "Kinds[0] is nil")
-	wantError(t, unregisteredKind.Apply(ctx, c, site), "[0]: no kind")
-	wantError(t, configMapSet.Delete(ctx, c, unregisteredOwner), "delete children: the owner: no kind")
-	wantError(t, configMapSet.Apply(ctx, c, nil), "the owner is nil")
+	keeptest.WantError(t, keep.Children{}.Apply(ctx, c, site), "FieldOwner is empty")
+	keeptest.WantError(t, nilKind.Apply(ctx, c, site), "Kinds[0] is nil")
+	keeptest.WantError(t, unregisteredKind.Apply(ctx, c, site), "[0]: no kind")
+	keeptest.WantError(t, keeptest.ConfigMapSet.Delete(ctx, c, unregisteredOwner), "delete children: the owner: no kind")
+	keeptest.WantError(t, keeptest.ConfigMapSet.Apply(ctx, c, nil), "the owner is nil")
 }
 
 // A call touches only the children of its own set and owner, even if objects have no UIDs.
@@ -88,88 +89,88 @@ func TestSetsAndOwnersAreSeparate(t *testing.T) {
 	for name, behaviour := range map[string]fake.Behaviour{"no UIDs": 0, "UIDs": fake.Identity} {
 		t.Run(name, func(t *testing.T) {
 			ctx := t.Context()
-			c := fake.NewClientBuilder().WithScheme(newScheme()).WithServerBehaviour(behaviour).Build()
-			siteA, siteB := siteNamed("a"), siteNamed("b")
-			must(t, c.Create(ctx, siteA))
-			must(t, c.Create(ctx, siteB))
-			must(t, c.Create(ctx, configMap("foreign")))
-			otherSet := newSet("other", &corev1.ConfigMapList{})
+			c := fake.NewClientBuilder().WithScheme(keeptest.NewScheme()).WithServerBehaviour(behaviour).Build()
+			siteA, siteB := keeptest.SiteNamed("a"), keeptest.SiteNamed("b")
+			keeptest.Must(t, c.Create(ctx, siteA))
+			keeptest.Must(t, c.Create(ctx, siteB))
+			keeptest.Must(t, c.Create(ctx, keeptest.ConfigMap("foreign")))
+			otherSet := keeptest.NewSet("other", &corev1.ConfigMapList{})
 
-			must(t, configMapSet.Apply(ctx, c, siteA, configMap("a1")))
-			must(t, otherSet.Apply(ctx, c, siteA, configMap("a2")))
-			must(t, configMapSet.Apply(ctx, c, siteB, configMap("b1")))
-			wantConfigMaps(t, c, "a1", "a2", "b1", "foreign")
+			keeptest.Must(t, keeptest.ConfigMapSet.Apply(ctx, c, siteA, keeptest.ConfigMap("a1")))
+			keeptest.Must(t, otherSet.Apply(ctx, c, siteA, keeptest.ConfigMap("a2")))
+			keeptest.Must(t, keeptest.ConfigMapSet.Apply(ctx, c, siteB, keeptest.ConfigMap("b1")))
+			keeptest.WantConfigMaps(t, c, "a1", "a2", "b1", "foreign")
 
-			wantError(t, configMapSet.Apply(ctx, c, siteA, configMap("b1")), "controlled by Site b")
-			wantError(t, configMapSet.Apply(ctx, c, siteA, configMap("foreign")), "not controlled by Site a")
+			keeptest.WantError(t, keeptest.ConfigMapSet.Apply(ctx, c, siteA, keeptest.ConfigMap("b1")), "controlled by Site b")
+			keeptest.WantError(t, keeptest.ConfigMapSet.Apply(ctx, c, siteA, keeptest.ConfigMap("foreign")), "not controlled by Site a")
 
-			must(t, configMapSet.Apply(ctx, c, siteA))
-			wantConfigMaps(t, c, "a2", "b1", "foreign")
+			keeptest.Must(t, keeptest.ConfigMapSet.Apply(ctx, c, siteA))
+			keeptest.WantConfigMaps(t, c, "a2", "b1", "foreign")
 		})
 	}
 }
 
 // A recreated owner neither takes nor prunes a child that its predecessor still controls.
 func TestChildOfAnEarlierOwner(t *testing.T) {
-	c, site := newSite()
+	c, site := keeptest.NewSite()
 	site.UID = "first"
-	must(t, configMapSet.Apply(t.Context(), c, site, configMap("home")))
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMap("home")))
 	site.UID = "second"
 
-	err := configMapSet.Apply(t.Context(), c, site, configMap("home"))
-	wantError(t, err, "belongs to an earlier Site")
+	err := keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMap("home"))
+	keeptest.WantError(t, err, "belongs to an earlier Site")
 
-	must(t, configMapSet.Apply(t.Context(), c, site))
-	wantConfigMaps(t, c, "home")
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site))
+	keeptest.WantConfigMaps(t, c, "home")
 }
 
 func TestDeletedOwnerGetsNoNewChildren(t *testing.T) {
-	c, site := newSite()
-	must(t, configMapSet.Apply(t.Context(), c, site, configMap("home")))
+	c, site := keeptest.NewSite()
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMap("home")))
 	site.DeletionTimestamp = new(metav1.Now())
 
-	err := configMapSet.Apply(t.Context(), c, site, configMap("home"), configMap("new"))
-	wantError(t, err, "its owner is being deleted")
-	wantConfigMaps(t, c, "home")
+	err := keeptest.ConfigMapSet.Apply(t.Context(), c, site, keeptest.ConfigMap("home"), keeptest.ConfigMap("new"))
+	keeptest.WantError(t, err, "its owner is being deleted")
+	keeptest.WantConfigMaps(t, c, "home")
 
 	// Pruning still works.
-	must(t, configMapSet.Apply(t.Context(), c, site))
-	wantNoConfigMaps(t, c)
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site))
+	keeptest.WantNoConfigMaps(t, c)
 }
 
 // A failed Apply leaves the child as it was built. No Apply writes to the caller's map of labels,
 // which is often shared with a selector.
 func TestFailedApplyCanBeRepeated(t *testing.T) {
-	c, site := newSite()
+	c, site := keeptest.NewSite()
 	failing := interceptor.NewClient(c, interceptor.Funcs{
 		Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
 			return errors.New("no connection")
 		},
 	})
 	sharedLabels := map[string]string{"app": "web"}
-	child := configMap("home")
+	child := keeptest.ConfigMap("home")
 	child.Labels = sharedLabels
 	asBuilt := child.DeepCopy()
 
-	err := configMapSet.Apply(t.Context(), failing, site, child)
-	wantError(t, err, "ConfigMap default/home: no connection")
+	err := keeptest.ConfigMapSet.Apply(t.Context(), failing, site, child)
+	keeptest.WantError(t, err, "ConfigMap default/home: no connection")
 	expect.Equal(t, "child after the failure", child, asBuilt)
 
-	must(t, configMapSet.Apply(t.Context(), c, site, child))
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, child))
 	expect.Equal(t, "labels in the caller's map", len(sharedLabels), 1)
 	expect.Equal(t, "labels of the child, with keep's two", len(child.Labels), 3)
 }
 
 // The first apply removes the fields that the operator wrote with Create, also on a fake client.
 func TestFakeDropsEarlierFields(t *testing.T) {
-	c := fake.NewClientBuilder().WithScheme(newScheme()).WithReturnManagedFields().Build()
-	site := siteNamed("blog")
-	existing := configMapWithText("home", "old")
-	must(t, controllerutil.SetControllerReference(site, existing, c.Scheme()))
-	must(t, c.Create(t.Context(), existing, client.FieldOwner(configMapSet.FieldOwner)))
-	child := configMap("home")
+	c := fake.NewClientBuilder().WithScheme(keeptest.NewScheme()).WithReturnManagedFields().Build()
+	site := keeptest.SiteNamed("blog")
+	existing := keeptest.ConfigMapWithText("home", "old")
+	keeptest.Must(t, controllerutil.SetControllerReference(site, existing, c.Scheme()))
+	keeptest.Must(t, c.Create(t.Context(), existing, client.FieldOwner(keeptest.ConfigMapSet.FieldOwner)))
+	child := keeptest.ConfigMap("home")
 
-	must(t, configMapSet.Apply(t.Context(), c, site, child))
+	keeptest.Must(t, keeptest.ConfigMapSet.Apply(t.Context(), c, site, child))
 
 	expect.Equal(t, "keys in data", len(child.Data), 0)
 }
@@ -177,27 +178,27 @@ func TestFakeDropsEarlierFields(t *testing.T) {
 // Apply adds only its labels and the controller reference, and sends no empty fields.
 func TestChildHasOnlyItsFieldsAndMarks(t *testing.T) {
 	t.Run("a Service", func(t *testing.T) {
-		f := newFixture(t)
-		web := serviceNamed("web")
+		f := keeptest.NewFixture(t)
+		web := keeptest.ServiceNamed("web")
 		web.Spec.Ports = []corev1.ServicePort{{Port: 80}}
 
-		f.mustApply(web)
+		f.MustApply(web)
 
-		expect.Equal(t, "controller", metav1.GetControllerOf(web), metav1.NewControllerRef(f.site, siteKind))
+		expect.Equal(t, "controller", metav1.GetControllerOf(web), metav1.NewControllerRef(f.Site, keeptest.SiteKind))
 		expect.Equal(t, "annotations", len(web.Annotations), 0)
 		expect.Equal(t, "field manager", web.ManagedFields[0].Manager, "site")
-		expect.Contains(t, "request body", f.lastBody["apply"], `"spec":{"ports":[{"port":80}]}}`)
+		expect.Contains(t, "request body", f.LastBody["apply"], `"spec":{"ports":[{"port":80}]}}`)
 	})
 	t.Run("a retained child loses the reference that the caller has set", func(t *testing.T) {
-		f := newFixture(t)
-		child := fromJSONFields(t, `"apiVersion":"v1","kind":"ConfigMap",
+		f := keeptest.NewFixture(t)
+		child := keeptest.FromJSONFields(t, `"apiVersion":"v1","kind":"ConfigMap",
 			"metadata":{"namespace":"default","name":"home","annotations":{}}`)
-		must(t, controllerutil.SetControllerReference(f.site, child, f.Scheme()))
+		keeptest.Must(t, controllerutil.SetControllerReference(f.Site, child, f.Scheme()))
 
-		f.mustApply(retained(child))
+		f.MustApply(keeptest.Retained(child))
 
-		f.wantNoOwners(child)
-		if body := f.lastBody["apply"]; strings.Contains(body, "ownerReferences") {
+		f.WantNoOwners(child)
+		if body := f.LastBody["apply"]; strings.Contains(body, "ownerReferences") {
 			t.Errorf("got the request body %s, want no owner references", body)
 		}
 	})
@@ -211,23 +212,23 @@ func TestOnlyACleanUpCreatesChildrenForADeletedOwner(t *testing.T) {
 		metav1.FinalizerDeleteDependents: "Deleting",
 	} {
 		t.Run(secondFinalizer, func(t *testing.T) {
-			f := newFixture(t)
-			f.ctx = asOneReconcile(f.ctx)
-			f.patchAsUser(f.site, fmt.Sprintf(`{"metadata":{"finalizers":[%q,%q]}}`, siteFinalizer, secondFinalizer))
-			f.startDeletingSite()
-			otherSite := clone(f.site)
+			f := keeptest.NewFixture(t)
+			f.Context = keeptest.AsOneReconcile(f.Context)
+			f.PatchAsUser(f.Site, fmt.Sprintf(`{"metadata":{"finalizers":[%q,%q]}}`, keeptest.SiteFinalizer, secondFinalizer))
+			f.StartDeletingSite()
+			otherSite := keeptest.Clone(f.Site)
 			otherSite.UID = "other"
 			cleanUp := func() error {
-				wantReason(t, f.set.Apply(f.ctx, f, otherSite, configMap("theirs")), "Deleting")
-				wantReason(t, f.apply(keep.With(configMap("backup"), keep.Once)), reasonInCleanUp)
-				return f.apply() // prunes the backup
+				keeptest.WantReason(t, f.Set.Apply(f.Context, f, otherSite, keeptest.ConfigMap("theirs")), "Deleting")
+				keeptest.WantReason(t, f.ApplyChildren(keep.With(keeptest.ConfigMap("backup"), keep.Once)), reasonInCleanUp)
+				return f.ApplyChildren() // prunes the backup
 			}
 
-			_, err := keep.Finalizer(f.ctx, f, f.site, siteFinalizer, cleanUp)
+			_, err := keep.Finalizer(f.Context, f, f.Site, keeptest.SiteFinalizer, cleanUp)
 
-			must(t, err)
-			wantReason(t, f.apply(configMap("after-the-clean-up")), "Deleting")
-			wantNoConfigMaps(t, f.Client)
+			keeptest.Must(t, err)
+			keeptest.WantReason(t, f.ApplyChildren(keeptest.ConfigMap("after-the-clean-up")), "Deleting")
+			keeptest.WantNoConfigMaps(t, f.Client)
 		})
 	}
 }
@@ -244,38 +245,38 @@ func TestEachStageWaitsForAllItsChildren(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(fmt.Sprintf("stage %d waits", tc.waitingStage), func(t *testing.T) {
-			f := newFixture(t)
-			f.mustApply(configMap("old"))
-			stages := [][]client.Object{{configMap("first")}, {configMap("second")}, {configMap("third")}}
-			neverReady := keep.With(teamPVC(), keep.Disposable, keep.ReadyWhen("Bound"))
+			f := keeptest.NewFixture(t)
+			f.MustApply(keeptest.ConfigMap("old"))
+			stages := [][]client.Object{{keeptest.ConfigMap("first")}, {keeptest.ConfigMap("second")}, {keeptest.ConfigMap("third")}}
+			neverReady := keep.With(keeptest.TeamPVC(), keep.Disposable, keep.ReadyWhen("Bound"))
 			stages[tc.waitingStage] = append(stages[tc.waitingStage], neverReady)
 
-			wantReason(t, f.set.ApplyStages(f.ctx, f, f.site, stages...), "ChildNotReady")
-			f.wantConfigMaps(tc.want...)
+			keeptest.WantReason(t, f.Set.ApplyStages(f.Context, f, f.Site, stages...), "ChildNotReady")
+			f.WantConfigMaps(tc.want...)
 
-			must(t, f.set.ApplyStages(f.ctx, f, f.site))
-			wantNoConfigMaps(t, f.Client)
+			keeptest.Must(t, f.Set.ApplyStages(f.Context, f, f.Site))
+			keeptest.WantNoConfigMaps(t, f.Client)
 		})
 	}
 }
 
 func TestOnlyKeepGoingAppliesTheChildrenAfterAFailedOne(t *testing.T) {
-	f := newFixture(t)
-	f.failRequest("apply ConfigMap a", errUnavailable)
+	f := keeptest.NewFixture(t)
+	f.FailRequest("apply ConfigMap a", keeptest.ErrUnavailable)
 
 	// By default, the first failure ends the call.
-	wantUnavailable(t, f.apply(configMap("a"), configMap("b")))
-	wantNoConfigMaps(t, f.Client)
+	keeptest.WantUnavailable(t, f.ApplyChildren(keeptest.ConfigMap("a"), keeptest.ConfigMap("b")))
+	keeptest.WantNoConfigMaps(t, f.Client)
 
 	// KeepGoing continues after a failed and a duplicate child, and reports both.
-	f.set.KeepGoing = true
-	err := f.apply(configMap("a"), configMap("b"), configMap("b"), configMap("c"))
-	wantError(t, err, "default/a: the server is restarting\nConfigMap default/b: the child is desired twice")
-	f.wantOwners(configMap("b"), "blog")
+	f.Set.KeepGoing = true
+	err := f.ApplyChildren(keeptest.ConfigMap("a"), keeptest.ConfigMap("b"), keeptest.ConfigMap("b"), keeptest.ConfigMap("c"))
+	keeptest.WantError(t, err, "default/a: the server is restarting\nConfigMap default/b: the child is desired twice")
+	f.WantOwners(keeptest.ConfigMap("b"), "blog")
 
 	// It also reports a wait.
-	f.makeTerminating(configMap("c"))
-	wantReason(t, f.apply(configMap("b"), configMap("c")), "ChildDeleting")
+	f.MakeTerminating(keeptest.ConfigMap("c"))
+	keeptest.WantReason(t, f.ApplyChildren(keeptest.ConfigMap("b"), keeptest.ConfigMap("c")), "ChildDeleting")
 }
 
 // A cluster-scoped child loses a namespace that it was given, and a namespaced child needs one.
@@ -283,46 +284,46 @@ func TestOnlyKeepGoingAppliesTheChildrenAfterAFailedOne(t *testing.T) {
 func TestScopeOfAKindDecidesAboutTheNamespace(t *testing.T) {
 	for _, known := range []bool{true, false} {
 		t.Run(fmt.Sprint("scope known before the call: ", known), func(t *testing.T) {
-			f := newFixture(t)
-			f.knowsScopes = known
-			f.beforeNext("get Namespace team", func() { f.knowsScopes = true })
-			clusterScoped := teamNamespace()
+			f := keeptest.NewFixture(t)
+			f.KnowsScopes = known
+			f.BeforeNext("get Namespace team", func() { f.KnowsScopes = true })
+			clusterScoped := keeptest.TeamNamespace()
 			clusterScoped.Namespace = "default"
 
-			f.mustApply(configMap("home"), clusterScoped)
-			f.wantNoOwners(teamNamespace())
+			f.MustApply(keeptest.ConfigMap("home"), clusterScoped)
+			f.WantNoOwners(keeptest.TeamNamespace())
 
-			wantError(t, f.apply(newPVC("", "data", "1Gi")), "has no namespace")
+			keeptest.WantError(t, f.ApplyChildren(keeptest.NewPVC("", "data", "1Gi")), "has no namespace")
 		})
 	}
 }
 
 // A reference to an owner without a UID is invalid, so an Invalid error gets a hint about that.
 func TestOwnerWithoutAUID(t *testing.T) {
-	f := newFixture(t)
-	withUID, withoutUID := f.site, siteNamed("unsaved")
+	f := keeptest.NewFixture(t)
+	withUID, withoutUID := f.Site, keeptest.SiteNamed("unsaved")
 	tests := []struct {
 		name      string
-		owner     *Site
+		owner     *keeptest.Site
 		serverErr error
 		wantHint  bool
 	}{
-		{name: "UID, invalid", owner: withUID, serverErr: errImmutable},
-		{name: "UID, denied", owner: withUID, serverErr: errDenied},
-		{name: "no UID, invalid", owner: withoutUID, serverErr: errImmutable, wantHint: true},
-		{name: "no UID, denied", owner: withoutUID, serverErr: errDenied},
+		{name: "UID, invalid", owner: withUID, serverErr: keeptest.ErrImmutable},
+		{name: "UID, denied", owner: withUID, serverErr: keeptest.ErrDenied},
+		{name: "no UID, invalid", owner: withoutUID, serverErr: keeptest.ErrImmutable, wantHint: true},
+		{name: "no UID, denied", owner: withoutUID, serverErr: keeptest.ErrDenied},
 	}
 	for _, tc := range tests {
-		f.failRequest("apply ConfigMap bad", tc.serverErr)
+		f.FailRequest("apply ConfigMap bad", tc.serverErr)
 
-		err := f.set.Apply(f.ctx, f, tc.owner, configMap("bad"))
+		err := f.Set.Apply(f.Context, f, tc.owner, keeptest.ConfigMap("bad"))
 
-		wantReason(t, err, "Refused")
+		keeptest.WantReason(t, err, "Refused")
 		hasHint := strings.Contains(err.Error(), "has no UID")
 		expect.Equal(t, fmt.Sprintf("%s: hint in %q", tc.name, err), hasHint, tc.wantHint)
 	}
 
 	// Such an owner is common in unit tests, so it can adopt although it is not stored.
-	f.createAsUser(configMap("home"))
-	must(t, f.set.Apply(f.ctx, f, withoutUID, keep.With(configMap("home"), keep.Adopt)))
+	f.CreateAsUser(keeptest.ConfigMap("home"))
+	keeptest.Must(t, f.Set.Apply(f.Context, f, withoutUID, keep.With(keeptest.ConfigMap("home"), keep.Adopt)))
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 )
 
 // opaqueClient wraps c in an unexported field, so that keep cannot find out by reflection which
@@ -24,7 +25,7 @@ func opaqueClient(c client.Client) client.Client {
 
 // fakeClusterWith returns a client for a new fake cluster that gives its objects UIDs.
 func fakeClusterWith(objects ...client.Object) client.WithWatch {
-	return fake.NewClientBuilder().WithScheme(newScheme()).WithServerBehaviour(fake.Identity).
+	return fake.NewClientBuilder().WithScheme(keeptest.NewScheme()).WithServerBehaviour(fake.Identity).
 		WithObjects(objects...).Build()
 }
 
@@ -45,18 +46,18 @@ func clusterWithUnreadableNamespaces() client.Client {
 // a remote client. In a single cluster, pruning the Namespace would delete the ConfigMap. So the
 // second call is rejected unless the Namespace's UIDs or the clients show that there are two.
 func TestHolderAndRetainedChildInTwoClusters(t *testing.T) {
-	namespaceSet := newSet("outer", &corev1.NamespaceList{})
-	retainedSet := newSet("inner", &corev1.ConfigMapList{})
-	owner := clusterScopedOwner()
+	namespaceSet := keeptest.NewSet("outer", &corev1.NamespaceList{})
+	retainedSet := keeptest.NewSet("inner", &corev1.ConfigMapList{})
+	owner := keeptest.ClusterScopedOwner()
 	owner.UID = "owner"
 	tests := map[string]struct {
 		remote         client.Client
 		configMapFirst bool // the local Namespace does not exist yet at the time of the check
 		wantErr        string
 	}{
-		"both Namespaces exist":      {remote: fakeClusterWith(namespaceNamed("default"))},
+		"both Namespaces exist":      {remote: fakeClusterWith(keeptest.NamespaceNamed("default"))},
 		"only the local one exists":  {remote: fakeClusterWith()},
-		"only the remote one exists": {remote: fakeClusterWith(namespaceNamed("default")), configMapFirst: true},
+		"only the remote one exists": {remote: fakeClusterWith(keeptest.NamespaceNamed("default")), configMapFirst: true},
 		"none exists":                {remote: fakeClusterWith(), configMapFirst: true},
 		"none exists, opaque client": {
 			remote:         opaqueClient(fakeClusterWith()),
@@ -71,21 +72,25 @@ func TestHolderAndRetainedChildInTwoClusters(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			ctx := asOneReconcile(t.Context())
+			ctx := keeptest.AsOneReconcile(t.Context())
 			local := fakeClusterWith()
-			first := func() error { return namespaceSet.Apply(ctx, local, owner, disposable(namespaceNamed("default"))) }
-			second := func() error { return retainedSet.Apply(ctx, tc.remote, owner, retained(configMap("data"))) }
+			first := func() error {
+				return namespaceSet.Apply(ctx, local, owner, keeptest.Disposable(keeptest.NamespaceNamed("default")))
+			}
+			second := func() error {
+				return retainedSet.Apply(ctx, tc.remote, owner, keeptest.Retained(keeptest.ConfigMap("data")))
+			}
 			if tc.configMapFirst {
 				first, second = second, first
 			}
 
-			must(t, first())
+			keeptest.Must(t, first())
 			err := second()
 
 			if tc.wantErr == "" {
-				must(t, err)
+				keeptest.Must(t, err)
 			} else {
-				wantError(t, err, tc.wantErr)
+				keeptest.WantError(t, err, tc.wantErr)
 			}
 		})
 	}

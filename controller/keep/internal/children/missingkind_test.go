@@ -1,18 +1,22 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
+)
 
 // The error for a child whose kind is missing from Children.Kinds names the list type to add. It
 // also keeps its earlier text, which programs may match.
 func TestMissingKindNamesItsListType(t *testing.T) {
-	f := newFixture(t)
+	f := keeptest.NewFixture(t)
 
-	err := f.apply(secretNamed("key"))
+	err := f.ApplyChildren(keeptest.SecretNamed("key"))
 
-	wantError(t, err, "the kind would never be pruned: add an empty list of it to Children.Kinds")
-	wantError(t, err, "the list type is SecretList")
-	wantReason(t, err, "Refused")
+	keeptest.WantError(t, err, "the kind would never be pruned: add an empty list of it to Children.Kinds")
+	keeptest.WantError(t, err, "the list type is SecretList")
+	keeptest.WantReason(t, err, "Refused")
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -21,73 +22,73 @@ import (
 
 // runWithApplyAndDelete runs test once for each way to delete all children: Apply without
 // children, and Delete.
-func runWithApplyAndDelete(t *testing.T, name string, test func(t *testing.T, f *fixture, pruneAll func() error)) {
+func runWithApplyAndDelete(t *testing.T, name string, test func(t *testing.T, f *keeptest.Fixture, pruneAll func() error)) {
 	t.Run(name+"/Apply", func(t *testing.T) {
-		f := newFixture(t)
-		test(t, f, func() error { return f.apply() })
+		f := keeptest.NewFixture(t)
+		test(t, f, func() error { return f.ApplyChildren() })
 	})
 	t.Run(name+"/Delete", func(t *testing.T) {
-		f := newFixture(t)
-		test(t, f, func() error { return f.deleteChildren() })
+		f := keeptest.NewFixture(t)
+		test(t, f, func() error { return f.DeleteChildren() })
 	})
 }
 
 // The labels of a child are not enough for a deletion: the Site must still control the object.
 func TestPruningDeletesOnlyChildren(t *testing.T) {
-	runWithApplyAndDelete(t, "same labels", func(t *testing.T, f *fixture, pruneAll func() error) {
-		first := configMap("first")
-		f.mustApply(first, configMap("second"), configMap("released"), configMap("taken"), teamPVC())
-		copied := configMap("copy")
+	runWithApplyAndDelete(t, "same labels", func(t *testing.T, f *keeptest.Fixture, pruneAll func() error) {
+		first := keeptest.ConfigMap("first")
+		f.MustApply(first, keeptest.ConfigMap("second"), keeptest.ConfigMap("released"), keeptest.ConfigMap("taken"), keeptest.TeamPVC())
+		copied := keeptest.ConfigMap("copy")
 		copied.Labels = first.Labels
-		f.createAsUser(copied)
-		f.patchAsUser(configMap("released"), removeOwners)
-		f.patchAsUser(configMap("taken"), setOtherController)
+		f.CreateAsUser(copied)
+		f.PatchAsUser(keeptest.ConfigMap("released"), keeptest.RemoveOwners)
+		f.PatchAsUser(keeptest.ConfigMap("taken"), keeptest.SetOtherController)
 
-		must(t, pruneAll())
+		keeptest.Must(t, pruneAll())
 
-		f.wantConfigMaps("copy", "released", "taken")
-		f.wantGone(teamPVC())
-		expect.Equal(t, "policies of the deletions", f.deletionPolicies,
+		f.WantConfigMaps("copy", "released", "taken")
+		f.WantGone(keeptest.TeamPVC())
+		expect.Equal(t, "policies of the deletions", f.DeletionPolicies,
 			[]metav1.DeletionPropagation{"Background", "Background", "Background"})
 	})
-	runWithApplyAndDelete(t, "being orphaned", func(t *testing.T, f *fixture, pruneAll func() error) {
-		f.mustApply(configMap("home"))
-		f.site.DeletionTimestamp = new(metav1.Now())
-		f.site.Finalizers = append(f.site.Finalizers, metav1.FinalizerOrphanDependents)
+	runWithApplyAndDelete(t, "being orphaned", func(t *testing.T, f *keeptest.Fixture, pruneAll func() error) {
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.Site.DeletionTimestamp = new(metav1.Now())
+		f.Site.Finalizers = append(f.Site.Finalizers, metav1.FinalizerOrphanDependents)
 
 		err := pruneAll()
 
-		wantReason(t, err, "Deleting")
-		f.wantConfigMaps("home")
+		keeptest.WantReason(t, err, "Deleting")
+		f.WantConfigMaps("home")
 	})
 }
 
 // An object can stop being a child between the list and its deletion. Preconditions protect it.
 func TestPruningBesideAnotherWriter(t *testing.T) {
-	for name, change := range map[string]func(*fixture){
-		"owner reference removed": func(f *fixture) { f.patchAsUser(configMap("home"), removeOwners) },
-		"recreated by a user": func(f *fixture) {
-			f.deleteAsUser(configMap("home"))
-			f.createAsUser(configMap("home"))
+	for name, change := range map[string]func(*keeptest.Fixture){
+		"owner reference removed": func(f *keeptest.Fixture) { f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveOwners) },
+		"recreated by a user": func(f *keeptest.Fixture) {
+			f.DeleteAsUser(keeptest.ConfigMap("home"))
+			f.CreateAsUser(keeptest.ConfigMap("home"))
 		},
 	} {
-		runWithApplyAndDelete(t, name, func(t *testing.T, f *fixture, pruneAll func() error) {
-			f.mustApply(configMap("home"))
-			f.beforeNext("delete ConfigMap home", func() { change(f) })
+		runWithApplyAndDelete(t, name, func(t *testing.T, f *keeptest.Fixture, pruneAll func() error) {
+			f.MustApply(keeptest.ConfigMap("home"))
+			f.BeforeNext("delete ConfigMap home", func() { change(f) })
 
-			wantError(t, pruneAll(), "precondition")
-			must(t, pruneAll()) // the retry sees the change
+			keeptest.WantError(t, pruneAll(), "precondition")
+			keeptest.Must(t, pruneAll()) // the retry sees the change
 
-			f.wantConfigMaps("home")
+			f.WantConfigMaps("home")
 		})
 	}
-	runWithApplyAndDelete(t, "deleted by a user", func(t *testing.T, f *fixture, pruneAll func() error) {
-		f.mustApply(configMap("first"), configMap("second"))
-		f.beforeNext("delete ConfigMap first", func() { f.deleteAsUser(configMap("first")) })
+	runWithApplyAndDelete(t, "deleted by a user", func(t *testing.T, f *keeptest.Fixture, pruneAll func() error) {
+		f.MustApply(keeptest.ConfigMap("first"), keeptest.ConfigMap("second"))
+		f.BeforeNext("delete ConfigMap first", func() { f.DeleteAsUser(keeptest.ConfigMap("first")) })
 
-		must(t, pruneAll())
+		keeptest.Must(t, pruneAll())
 
-		wantNoConfigMaps(t, f.Client)
+		keeptest.WantNoConfigMaps(t, f.Client)
 	})
 }
 
@@ -98,18 +99,18 @@ func TestOnlyKeepGoingPrunesAfterAFailure(t *testing.T) {
 		"delete ConfigMap a":   {"a", "home"},
 	} {
 		t.Run(failingRequest, func(t *testing.T) {
-			f := newFixture(t)
-			f.mustApply(configMap("a"), configMap("b"), configMap("home"), teamPVC())
-			f.failRequest(failingRequest, errUnavailable)
+			f := keeptest.NewFixture(t)
+			f.MustApply(keeptest.ConfigMap("a"), keeptest.ConfigMap("b"), keeptest.ConfigMap("home"), keeptest.TeamPVC())
+			f.FailRequest(failingRequest, keeptest.ErrUnavailable)
 
-			wantUnavailable(t, f.apply(configMap("home")))
-			f.wantConfigMaps("a", "b", "home")
-			f.wantExists(teamPVC())
+			keeptest.WantUnavailable(t, f.ApplyChildren(keeptest.ConfigMap("home")))
+			f.WantConfigMaps("a", "b", "home")
+			f.WantExists(keeptest.TeamPVC())
 
-			f.set.KeepGoing = true
-			wantUnavailable(t, f.apply(configMap("home")))
-			f.wantConfigMaps(leftWithKeepGoing...)
-			f.wantGone(teamPVC())
+			f.Set.KeepGoing = true
+			keeptest.WantUnavailable(t, f.ApplyChildren(keeptest.ConfigMap("home")))
+			f.WantConfigMaps(leftWithKeepGoing...)
+			f.WantGone(keeptest.TeamPVC())
 		})
 	}
 }
@@ -117,30 +118,30 @@ func TestOnlyKeepGoingPrunesAfterAFailure(t *testing.T) {
 // A kind that is not installed has no children. Nor does the search for retained objects in a
 // Namespace insist on a kind that the operator may not list there.
 func TestKindsThatCannotHaveChildrenDoNotStopPruning(t *testing.T) {
-	runWithApplyAndDelete(t, "missing or forbidden", func(t *testing.T, f *fixture, pruneAll func() error) {
-		f.mustApply(teamNamespace(), dbStatefulSet("1Gi"))
+	runWithApplyAndDelete(t, "missing or forbidden", func(t *testing.T, f *keeptest.Fixture, pruneAll func() error) {
+		f.MustApply(keeptest.TeamNamespace(), keeptest.DbStatefulSet("1Gi"))
 		forbiddenErr := apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no role in this namespace"))
-		f.failRequest("list ConfigMap", &meta.NoKindMatchError{})
-		f.failRequest("list Service", apierrors.NewNotFound(schema.GroupResource{}, ""))
-		f.failRequest("live list Job", forbiddenErr)
+		f.FailRequest("list ConfigMap", &meta.NoKindMatchError{})
+		f.FailRequest("list Service", apierrors.NewNotFound(schema.GroupResource{}, ""))
+		f.FailRequest("live list Job", forbiddenErr)
 
-		must(t, pruneAll())
+		keeptest.Must(t, pruneAll())
 
-		f.wantGone(teamNamespace())
-		f.wantGone(dbStatefulSet("1Gi"))
+		f.WantGone(keeptest.TeamNamespace())
+		f.WantGone(keeptest.DbStatefulSet("1Gi"))
 	})
 }
 
 func TestDeleteWaitsForTheLastChild(t *testing.T) {
-	f := newFixture(t)
-	f.mustApply(configMap("a"), configMap("b"))
-	f.patchAsUser(configMap("b"), setOtherFinalizer)
+	f := keeptest.NewFixture(t)
+	f.MustApply(keeptest.ConfigMap("a"), keeptest.ConfigMap("b"))
+	f.PatchAsUser(keeptest.ConfigMap("b"), keeptest.SetOtherFinalizer)
 
-	wantReason(t, f.deleteChildren(), "ChildDeleting") // sends the deletion
-	wantReason(t, f.deleteChildren(), "ChildDeleting") // finds the child terminating
+	keeptest.WantReason(t, f.DeleteChildren(), "ChildDeleting") // sends the deletion
+	keeptest.WantReason(t, f.DeleteChildren(), "ChildDeleting") // finds the child terminating
 
-	f.patchAsUser(configMap("b"), removeFinalizers)
-	must(t, f.deleteChildren())
+	f.PatchAsUser(keeptest.ConfigMap("b"), keeptest.RemoveFinalizers)
+	keeptest.Must(t, f.DeleteChildren())
 }
 
 // The only trace of kubectl delete --cascade=orphan is a child that has lost its owner reference.
@@ -148,64 +149,64 @@ func TestDeleteWaitsForTheLastChild(t *testing.T) {
 func TestOrphaningKeepsDataInOtherNamespaces(t *testing.T) {
 	for _, failingRequest := range []string{"list PersistentVolumeClaim", "live list ConfigMap"} {
 		t.Run(failingRequest, func(t *testing.T) {
-			f := newFixture(t)
-			namespace, pvc := teamNamespace(), teamPVC()
-			settings := configMap("settings")
+			f := keeptest.NewFixture(t)
+			namespace, pvc := keeptest.TeamNamespace(), keeptest.TeamPVC()
+			settings := keeptest.ConfigMap("settings")
 			settings.Namespace = "team"
-			f.mustApply(configMap("home"), namespace, pvc, settings)
-			f.startDeletingSite()
-			f.patchAsUser(configMap("home"), removeOwners)
+			f.MustApply(keeptest.ConfigMap("home"), namespace, pvc, settings)
+			f.StartDeletingSite()
+			f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveOwners)
 
-			f.failRequest(failingRequest, errUnavailable)
-			wantUnavailable(t, f.deleteChildren())
-			f.stopFailing()
-			must(t, f.deleteChildren())
+			f.FailRequest(failingRequest, keeptest.ErrUnavailable)
+			keeptest.WantUnavailable(t, f.DeleteChildren())
+			f.StopFailing()
+			keeptest.Must(t, f.DeleteChildren())
 
-			f.wantUnchanged(namespace)
-			f.wantUnchanged(pvc)
-			f.wantConfigMaps("home") // a ConfigMap elsewhere does not count as data
+			f.WantUnchanged(namespace)
+			f.WantUnchanged(pvc)
+			f.WantConfigMaps("home") // a ConfigMap elsewhere does not count as data
 		})
 	}
 	t.Run("an ordinary deletion", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"), teamPVC())
-		f.startDeletingSite()
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"), keeptest.TeamPVC())
+		f.StartDeletingSite()
 
-		must(t, f.deleteChildren())
+		keeptest.Must(t, f.DeleteChildren())
 
-		f.wantGone(teamPVC())
+		f.WantGone(keeptest.TeamPVC())
 	})
 }
 
 func TestOnlyAnywherePrunesInOtherNamespaces(t *testing.T) {
-	runWithApplyAndDelete(t, "switched off", func(t *testing.T, f *fixture, pruneAll func() error) {
-		f.mustApply(teamPVC())
-		f.set.Anywhere = false
+	runWithApplyAndDelete(t, "switched off", func(t *testing.T, f *keeptest.Fixture, pruneAll func() error) {
+		f.MustApply(keeptest.TeamPVC())
+		f.Set.Anywhere = false
 
-		must(t, pruneAll())
+		keeptest.Must(t, pruneAll())
 
-		f.wantExists(teamPVC())
+		f.WantExists(keeptest.TeamPVC())
 	})
 }
 
 func TestChildThatNothingWouldDeleteIsReported(t *testing.T) {
 	t.Run("in another namespace, while the owner has no finalizer", func(t *testing.T) {
-		f := newFixture(t)
-		f.site.Finalizers = nil
+		f := keeptest.NewFixture(t)
+		f.Site.Finalizers = nil
 
-		wantError(t, f.apply(teamPVC()), "call keep.Finalizer first")
-		f.wantGone(teamPVC())
+		keeptest.WantError(t, f.ApplyChildren(keeptest.TeamPVC()), "call keep.Finalizer first")
+		f.WantGone(keeptest.TeamPVC())
 
 		// A retained child is meant to stay, so it needs no finalizer.
-		f.mustApply(retained(teamPVC()))
+		f.MustApply(keeptest.Retained(keeptest.TeamPVC()))
 	})
 	t.Run("hidden by the cache", func(t *testing.T) {
-		f := newFixture(t)
-		f.freezeEmptyCache()
-		f.mustApply(configMap("home"))
+		f := keeptest.NewFixture(t)
+		f.FreezeEmptyCache()
+		f.MustApply(keeptest.ConfigMap("home"))
 
-		err := f.apply(configMap("home"))
+		err := f.ApplyChildren(keeptest.ConfigMap("home"))
 
-		wantError(t, err, "the cache does not show it")
+		keeptest.WantError(t, err, "the cache does not show it")
 	})
 }

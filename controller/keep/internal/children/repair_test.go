@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -23,21 +24,21 @@ import (
 
 const containerPath = "spec.template.spec.containers[0]."
 
-var errTwoHandlers = invalidFieldsError("may not specify more than 1 handler type",
+var errTwoHandlers = keeptest.InvalidFieldsError("may not specify more than 1 handler type",
 	containerPath+"readinessProbe.grpc")
 
 func mainContainer(db *appsv1.StatefulSet) *corev1.Container {
 	return &db.Spec.Template.Spec.Containers[0]
 }
 
-func (f *fixture) storedMainContainer() *corev1.Container {
-	stored := &appsv1.StatefulSet{ObjectMeta: named("db")}
-	f.reload(stored)
+func storedMainContainer(f *keeptest.Fixture) *corev1.Container {
+	stored := &appsv1.StatefulSet{ObjectMeta: keeptest.Named("db")}
+	f.Reload(stored)
 	return mainContainer(stored)
 }
 
 func dbWithGRPCProbe() *appsv1.StatefulSet {
-	db := dbStatefulSet("1Gi")
+	db := keeptest.DbStatefulSet("1Gi")
 	handler := corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 9}}
 	mainContainer(db).ReadinessProbe = &corev1.Probe{ProbeHandler: handler}
 	return db
@@ -45,14 +46,14 @@ func dbWithGRPCProbe() *appsv1.StatefulSet {
 
 // createDBWithUsersTCPProbe applies the StatefulSet "db", to which a user then adds a TCP probe and
 // a sidecar. Applies fail with errTwoHandlers for as long as it has that probe.
-func (f *fixture) createDBWithUsersTCPProbe() *appsv1.StatefulSet {
-	db := dbStatefulSet("1Gi")
-	must(f.t, f.applyWithReplace(db))
-	f.patchAsUser(db, `{"spec":{"template":{"spec":{"containers":[
+func createDBWithUsersTCPProbe(f *keeptest.Fixture) *appsv1.StatefulSet {
+	db := keeptest.DbStatefulSet("1Gi")
+	keeptest.Must(f.T, applyWithReplace(f, db))
+	f.PatchAsUser(db, `{"spec":{"template":{"spec":{"containers":[
 		{"name":"main","image":"db","readinessProbe":{"tcpSocket":{"port":9}}},
 		{"name":"sidecar","image":"proxy"}]}}}}`)
-	f.hooks["apply StatefulSet db"] = func() error {
-		if probe := f.storedMainContainer().ReadinessProbe; probe != nil && probe.TCPSocket != nil {
+	f.Hooks["apply StatefulSet db"] = func() error {
+		if probe := storedMainContainer(f).ReadinessProbe; probe != nil && probe.TCPSocket != nil {
 			return errTwoHandlers
 		}
 		return nil
@@ -65,20 +66,20 @@ func TestRepairComesBeforeReplacement(t *testing.T) {
 	const patchRequest = "patch StatefulSet db"
 	for _, interrupted := range []bool{false, true} {
 		t.Run(fmt.Sprint("interrupted=", interrupted), func(t *testing.T) {
-			f := newFixture(t)
-			existing := f.createDBWithUsersTCPProbe()
+			f := keeptest.NewFixture(t)
+			existing := createDBWithUsersTCPProbe(f)
 			if interrupted {
 				// Let the first patch of the repair pass, and fail the second.
-				f.beforeNext(patchRequest, func() { f.failRequest(patchRequest, errUnavailable) })
-				wantUnavailable(t, f.applyWithReplace(dbWithGRPCProbe()))
-				delete(f.hooks, patchRequest)
+				f.BeforeNext(patchRequest, func() { f.FailRequest(patchRequest, keeptest.ErrUnavailable) })
+				keeptest.WantUnavailable(t, applyWithReplace(f, dbWithGRPCProbe()))
+				delete(f.Hooks, patchRequest)
 			}
 
-			must(t, f.applyWithReplace(dbWithGRPCProbe()))
+			keeptest.Must(t, applyWithReplace(f, dbWithGRPCProbe()))
 
 			// The operator owns the repaired probe, so an apply without it removes it.
-			db := dbStatefulSet("1Gi")
-			must(t, f.applyWithReplace(db))
+			db := keeptest.DbStatefulSet("1Gi")
+			keeptest.Must(t, applyWithReplace(f, db))
 			expect.Equal(t, "UID", db.UID, existing.UID)
 			expect.Equal(t, "containers, with the sidecar", len(db.Spec.Template.Spec.Containers), 2)
 			if probe := mainContainer(db).ReadinessProbe; probe != nil {
@@ -90,36 +91,36 @@ func TestRepairComesBeforeReplacement(t *testing.T) {
 
 func TestFailedRepairLeavesTheChildUnchanged(t *testing.T) {
 	t.Run("the patch fails", func(t *testing.T) {
-		f := newFixture(t)
-		existing := f.createDBWithUsersTCPProbe()
-		f.failRequest("patch StatefulSet db", errUnavailable)
+		f := keeptest.NewFixture(t)
+		existing := createDBWithUsersTCPProbe(f)
+		f.FailRequest("patch StatefulSet db", keeptest.ErrUnavailable)
 
-		err := f.applyWithReplace(dbWithGRPCProbe())
+		err := applyWithReplace(f, dbWithGRPCProbe())
 
-		wantUnavailable(t, err)
-		f.wantUnchanged(existing)
+		keeptest.WantUnavailable(t, err)
+		f.WantUnchanged(existing)
 	})
 	t.Run("the desired child is invalid itself", func(t *testing.T) {
-		f := newFixture(t)
-		existing := f.createDBWithUsersTCPProbe()
-		f.failRequest("dry-run create StatefulSet db", errTwoHandlers)
+		f := keeptest.NewFixture(t)
+		existing := createDBWithUsersTCPProbe(f)
+		f.FailRequest("dry-run create StatefulSet db", errTwoHandlers)
 
-		err := f.applyWithReplace(dbWithGRPCProbe())
+		err := applyWithReplace(f, dbWithGRPCProbe())
 
-		wantReason(t, err, "Refused")
-		f.wantUnchanged(existing)
+		keeptest.WantReason(t, err, "Refused")
+		f.WantUnchanged(existing)
 	})
 	for _, request := range []string{"live get StatefulSet db", "patch StatefulSet db"} {
 		t.Run("orphaned between the first live get and the next "+request, func(t *testing.T) {
-			f := newFixture(t)
-			existing := f.createDBWithUsersTCPProbe()
-			orphan := func() { f.patchAsUser(existing, removeOwners) }
-			f.beforeNext("live get StatefulSet db", func() { f.beforeNext(request, orphan) })
+			f := keeptest.NewFixture(t)
+			existing := createDBWithUsersTCPProbe(f)
+			orphan := func() { f.PatchAsUser(existing, keeptest.RemoveOwners) }
+			f.BeforeNext("live get StatefulSet db", func() { f.BeforeNext(request, orphan) })
 
-			err := f.applyWithReplace(dbWithGRPCProbe())
+			err := applyWithReplace(f, dbWithGRPCProbe())
 
-			wantReason(t, err, "NameTaken")
-			f.wantUnchanged(existing)
+			keeptest.WantReason(t, err, "NameTaken")
+			f.WantUnchanged(existing)
 		})
 	}
 }
@@ -127,64 +128,64 @@ func TestFailedRepairLeavesTheChildUnchanged(t *testing.T) {
 // If a new child would be rejected for the same field, replacing the stored one cannot help, so the
 // error must not suggest it.
 func TestInvalidChildGetsNoAdviceToReplaceIt(t *testing.T) {
-	f := newFixture(t)
-	existing := f.createDBWithUsersTCPProbe()
-	f.failRequest("dry-run create StatefulSet db", errTwoHandlers)
+	f := keeptest.NewFixture(t)
+	existing := createDBWithUsersTCPProbe(f)
+	f.FailRequest("dry-run create StatefulSet db", errTwoHandlers)
 
-	err := f.apply(dbWithGRPCProbe())
+	err := f.ApplyChildren(dbWithGRPCProbe())
 
-	wantReason(t, err, "Refused")
-	wantError(t, err, "readinessProbe.grpc")
+	keeptest.WantReason(t, err, "Refused")
+	keeptest.WantError(t, err, "readinessProbe.grpc")
 	if strings.Contains(err.Error(), "keep.Replace") {
 		t.Errorf("got the error %q, want one that does not suggest keep.Replace", err)
 	}
-	f.wantUnchanged(existing)
+	f.WantUnchanged(existing)
 }
 
 // A repair resets the rejected fields in one patch. If it cannot, the child stays unchanged.
 func TestRepairResetsEachRejectedFieldOrNone(t *testing.T) {
 	const variable, probe = containerPath + "env[0].value", containerPath + "readinessProbe.grpc"
-	f := newFixture(t)
-	existing := f.createDBWithUsersTCPProbe()
+	f := keeptest.NewFixture(t)
+	existing := createDBWithUsersTCPProbe(f)
 
 	// There is nothing to reset for the variable, so the error suggests Replace.
-	f.failRequest("apply StatefulSet db", invalidFieldsError("", variable))
-	wantError(t, f.apply(dbWithGRPCProbe()), "keep.Replace")
+	f.FailRequest("apply StatefulSet db", keeptest.InvalidFieldsError("", variable))
+	keeptest.WantError(t, f.ApplyChildren(dbWithGRPCProbe()), "keep.Replace")
 
 	// The probe does get a patch. If a policy denies that, the original rejection is reported.
-	f.failRequest("apply StatefulSet db", invalidFieldsError("", variable, probe))
-	f.failRequest("patch StatefulSet db", errDenied)
-	wantError(t, f.apply(dbWithGRPCProbe()), "readinessProbe.grpc")
-	f.wantUnchanged(existing)
+	f.FailRequest("apply StatefulSet db", keeptest.InvalidFieldsError("", variable, probe))
+	f.FailRequest("patch StatefulSet db", keeptest.ErrDenied)
+	keeptest.WantError(t, f.ApplyChildren(dbWithGRPCProbe()), "readinessProbe.grpc")
+	f.WantUnchanged(existing)
 
 	// Nothing is repaired for an owner that is being deleted.
-	delete(f.hooks, "patch StatefulSet db")
-	f.startDeletingSite()
-	wantReason(t, f.apply(dbWithGRPCProbe()), "Refused")
-	f.wantUnchanged(existing)
+	delete(f.Hooks, "patch StatefulSet db")
+	f.StartDeletingSite()
+	keeptest.WantReason(t, f.ApplyChildren(dbWithGRPCProbe()), "Refused")
+	f.WantUnchanged(existing)
 }
 
 // Server-side apply turns an object that loses its last field into null, which a schema may reject.
 // Apply then reaches the empty object in two steps.
 func TestEmptiedObjectIsRemovedAndAddedAgain(t *testing.T) {
-	f := newFixture(t)
-	existing := dbStatefulSet("1Gi")
+	f := keeptest.NewFixture(t)
+	existing := keeptest.DbStatefulSet("1Gi")
 	mainContainer(existing).SecurityContext = &corev1.SecurityContext{Privileged: new(false)}
-	f.mustApply(existing)
+	f.MustApply(existing)
 
 	cause := field.Invalid(field.NewPath(containerPath+"securityContext"), "null", `must be of type object: "null"`)
 	var storedBeforeApply []*corev1.SecurityContext
-	f.onRequest("apply StatefulSet db", func() error {
-		storedBeforeApply = append(storedBeforeApply, f.storedMainContainer().SecurityContext)
+	f.OnRequest("apply StatefulSet db", func() error {
+		storedBeforeApply = append(storedBeforeApply, storedMainContainer(f).SecurityContext)
 		if len(storedBeforeApply) == 1 {
 			return apierrors.NewInvalid(schema.GroupKind{}, "db", field.ErrorList{cause})
 		}
 		return nil
 	})
-	emptied := dbStatefulSet("1Gi")
+	emptied := keeptest.DbStatefulSet("1Gi")
 	mainContainer(emptied).SecurityContext = &corev1.SecurityContext{}
 
-	f.mustApply(emptied)
+	f.MustApply(emptied)
 
 	if got := len(storedBeforeApply); got != 3 {
 		t.Fatalf("got %d applies, want 3: one is rejected, one removes the object, one adds it", got)

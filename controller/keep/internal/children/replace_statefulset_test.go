@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"fmt"
@@ -10,25 +10,26 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // A StatefulSet that is replaced keeps its pods, and its PVCs grow to the size in the new
-// templates. dbStatefulSet(size) is named "db", and has two replicas and the claim templates "data"
+// templates. DbStatefulSet(size) is named "db", and has two replicas and the claim templates "data"
 // and "log". Its PVCs therefore have names such as data-db-0.
 
-func (f *fixture) create1GiPVC(name string, labels map[string]string) *corev1.PersistentVolumeClaim {
-	pvc := newPVC("default", name, "1Gi")
+func create1GiPVC(f *keeptest.Fixture, name string, labels map[string]string) *corev1.PersistentVolumeClaim {
+	pvc := keeptest.NewPVC("default", name, "1Gi")
 	pvc.Labels = labels
-	f.createAsUser(pvc)
+	f.CreateAsUser(pvc)
 	return pvc
 }
 
-func (f *fixture) wantPVCSize(name, want string) {
-	f.t.Helper()
-	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: named(name)}
-	f.reload(pvc)
-	expect.Equal(f.t, "size of "+name, pvc.Spec.Resources.Requests.Storage().String(), want)
+func wantPVCSize(f *keeptest.Fixture, name, want string) {
+	f.T.Helper()
+	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: keeptest.Named(name)}
+	f.Reload(pvc)
+	expect.Equal(f.T, "size of "+name, pvc.Spec.Resources.Requests.Storage().String(), want)
 }
 
 // A replacement is refused if the new StatefulSet could not take over all pods and PVCs.
@@ -46,17 +47,17 @@ func TestStatefulSetStaysIfItsPodsWouldNotFit(t *testing.T) {
 		},
 	} {
 		t.Run(wantErr, func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(dbStatefulSet("1Gi"))
-			f.patchAsUser(old, `{"spec":{"ordinals":{"start":5}}}`)
-			replacement := dbStatefulSet("2Gi")
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, keeptest.DbStatefulSet("1Gi"))
+			f.PatchAsUser(old, `{"spec":{"ordinals":{"start":5}}}`)
+			replacement := keeptest.DbStatefulSet("2Gi")
 			replacement.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: 5}
 			change(&replacement.Spec)
 
-			err := f.applyWithReplace(replacement)
+			err := applyWithReplace(f, replacement)
 
-			wantError(t, err, wantErr)
-			f.wantUnchanged(old)
+			keeptest.WantError(t, err, wantErr)
+			f.WantUnchanged(old)
 		})
 	}
 }
@@ -73,56 +74,56 @@ func TestOnlyThePVCsOfAStatefulSetGrow(t *testing.T) {
 	}
 	for _, alreadyDeleted := range []bool{false, true} {
 		t.Run(fmt.Sprint("old StatefulSet already deleted: ", alreadyDeleted), func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(dbStatefulSet("1Gi"))
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, keeptest.DbStatefulSet("1Gi"))
 			if alreadyDeleted {
-				f.deleteAsUser(old)
+				f.DeleteAsUser(old)
 			}
 			for name := range wantSizes {
-				f.create1GiPVC(name, nil)
+				create1GiPVC(f, name, nil)
 			}
-			f.patchAsUser(newPVC("default", "data-db-2", "1Gi"), setOtherController)
-			f.patchAsUser(newPVC("default", "data-db-3", "1Gi"), setOtherOwnerLabel)
-			inOtherNamespace := newPVC("other", "data-db-0", "1Gi")
-			f.createAsUser(inOtherNamespace)
+			f.PatchAsUser(keeptest.NewPVC("default", "data-db-2", "1Gi"), keeptest.SetOtherController)
+			f.PatchAsUser(keeptest.NewPVC("default", "data-db-3", "1Gi"), keeptest.SetOtherOwnerLabel)
+			inOtherNamespace := keeptest.NewPVC("other", "data-db-0", "1Gi")
+			f.CreateAsUser(inOtherNamespace)
 
-			must(t, f.applyWithReplace(dbStatefulSet("2Gi")))
+			keeptest.Must(t, applyWithReplace(f, keeptest.DbStatefulSet("2Gi")))
 
-			f.wantUnchanged(inOtherNamespace)
+			f.WantUnchanged(inOtherNamespace)
 			for name, want := range wantSizes {
-				f.wantPVCSize(name, want)
+				wantPVCSize(f, name, want)
 			}
 		})
 	}
 	t.Run("the cache does not show the StatefulSet of somebody else", func(t *testing.T) {
-		f := newFixture(t)
-		f.freezeEmptyCache()
-		f.createAsUser(dbStatefulSet("1Gi"))
-		theirPVC := f.create1GiPVC("data-db-0", nil)
+		f := keeptest.NewFixture(t)
+		f.FreezeEmptyCache()
+		f.CreateAsUser(keeptest.DbStatefulSet("1Gi"))
+		theirPVC := create1GiPVC(f, "data-db-0", nil)
 
-		wantReason(t, f.applyWithReplace(dbStatefulSet("2Gi")), "NameTaken")
-		f.wantUnchanged(theirPVC)
+		keeptest.WantReason(t, applyWithReplace(f, keeptest.DbStatefulSet("2Gi")), "NameTaken")
+		f.WantUnchanged(theirPVC)
 
 		// This is the request that reveals that the name is taken.
-		f.failRequest("dry-run create StatefulSet db", errUnavailable)
-		wantUnavailable(t, f.applyWithReplace(dbStatefulSet("2Gi")))
-		f.wantUnchanged(theirPVC)
+		f.FailRequest("dry-run create StatefulSet db", keeptest.ErrUnavailable)
+		keeptest.WantUnavailable(t, applyWithReplace(f, keeptest.DbStatefulSet("2Gi")))
+		f.WantUnchanged(theirPVC)
 	})
 }
 
 func TestStatefulSetStaysUntilItsPVCsHaveGrown(t *testing.T) {
 	for _, request := range []string{"live list PersistentVolumeClaim", "patch PersistentVolumeClaim data-db-1"} {
 		t.Run(request, func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(dbStatefulSet("1Gi"))
-			f.create1GiPVC("data-db-0", nil)
-			f.create1GiPVC("data-db-1", nil)
-			f.failRequest(request, errUnavailable)
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, keeptest.DbStatefulSet("1Gi"))
+			create1GiPVC(f, "data-db-0", nil)
+			create1GiPVC(f, "data-db-1", nil)
+			f.FailRequest(request, keeptest.ErrUnavailable)
 
-			err := f.applyWithReplace(dbStatefulSet("2Gi"))
+			err := applyWithReplace(f, keeptest.DbStatefulSet("2Gi"))
 
-			wantUnavailable(t, err)
-			f.wantUnchanged(old)
+			keeptest.WantUnavailable(t, err)
+			f.WantUnchanged(old)
 		})
 	}
 }
@@ -130,28 +131,28 @@ func TestStatefulSetStaysUntilItsPVCsHaveGrown(t *testing.T) {
 // An owner label does not mark a PVC as somebody else's if the PVC is the Site's own child, or if
 // the label was copied from the Site or from the claim template.
 func TestPVCsWithOurLabelsGrowButDoNotShrink(t *testing.T) {
-	f := newFixture(t)
-	f.site.Labels = map[string]string{ownerLabel: "site"}
-	db := dbStatefulSet("2Gi")
-	db.Spec.VolumeClaimTemplates[1].Labels = map[string]string{ownerLabel: "template"}
-	labeledLikeSite := f.create1GiPVC("data-db-1", map[string]string{ownerLabel: "site"})
-	labeledLikeTemplate := f.create1GiPVC("log-db-0", map[string]string{ownerLabel: "template"})
-	foreign := f.create1GiPVC("log-db-1", map[string]string{ownerLabel: "other"})
-	child := newPVC("default", "data-db-0", "1Gi")
-	f.mustApply(retained(child))
+	f := keeptest.NewFixture(t)
+	f.Site.Labels = map[string]string{keeptest.OwnerLabel: "site"}
+	db := keeptest.DbStatefulSet("2Gi")
+	db.Spec.VolumeClaimTemplates[1].Labels = map[string]string{keeptest.OwnerLabel: "template"}
+	labeledLikeSite := create1GiPVC(f, "data-db-1", map[string]string{keeptest.OwnerLabel: "site"})
+	labeledLikeTemplate := create1GiPVC(f, "log-db-0", map[string]string{keeptest.OwnerLabel: "template"})
+	foreign := create1GiPVC(f, "log-db-1", map[string]string{keeptest.OwnerLabel: "other"})
+	child := keeptest.NewPVC("default", "data-db-0", "1Gi")
+	f.MustApply(keeptest.Retained(child))
 
-	f.createImmutableChild(db)
+	createImmutableChild(f, db)
 
-	f.wantPVCSize(child.Name, "2Gi")
-	f.wantPVCSize(labeledLikeSite.Name, "2Gi")
-	f.wantPVCSize(labeledLikeTemplate.Name, "2Gi")
-	f.wantUnchanged(foreign)
-	f.wantLogged(`"pvc"="log-db-1" "reason"="it is the child of another owner"`)
+	wantPVCSize(f, child.Name, "2Gi")
+	wantPVCSize(f, labeledLikeSite.Name, "2Gi")
+	wantPVCSize(f, labeledLikeTemplate.Name, "2Gi")
+	f.WantUnchanged(foreign)
+	f.WantLogged(`"pvc"="log-db-1" "reason"="it is the child of another owner"`)
 
 	// Once a volume has grown, a smaller size is refused.
-	f.reload(child)
+	f.Reload(child)
 	child.Status.Capacity = child.Spec.Resources.Requests
-	must(t, f.Status().Update(f.ctx, child))
-	wantReason(t, f.applyWithReplace(dbStatefulSet("1Gi")), "Refused")
-	f.wantUnchanged(db)
+	keeptest.Must(t, f.Status().Update(f.Context, child))
+	keeptest.WantReason(t, applyWithReplace(f, keeptest.DbStatefulSet("1Gi")), "Refused")
+	f.WantUnchanged(db)
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"fmt"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -24,50 +25,50 @@ import (
 // child, a "dry-run patch" of the old one, and only then the "delete". The tests hook into these
 // requests.
 
-func (f *fixture) applyWithReplace(child client.Object) error {
-	return f.apply(keep.With(child, keep.Replace))
+func applyWithReplace(f *keeptest.Fixture, child client.Object) error {
+	return f.ApplyChildren(keep.With(child, keep.Replace))
 }
 
 // createImmutableChild applies a child with the rule Replace, and makes the server reject each
 // change to it. A later object of the same name is accepted.
-func (f *fixture) createImmutableChild(child client.Object) client.Object {
-	must(f.t, f.applyWithReplace(child))
+func createImmutableChild(f *keeptest.Fixture, child client.Object) client.Object {
+	keeptest.Must(f.T, applyWithReplace(f, child))
 	rejectWhileItExists := func() error {
-		stored := clone(child)
-		err := f.Client.Get(f.t.Context(), client.ObjectKeyFromObject(child), stored)
+		stored := keeptest.Clone(child)
+		err := f.Client.Get(f.T.Context(), client.ObjectKeyFromObject(child), stored)
 		if err == nil && stored.GetUID() == child.GetUID() {
-			return errImmutable
+			return keeptest.ErrImmutable
 		}
 		return nil
 	}
-	f.hooks["apply "+f.kindAndName(child)] = rejectWhileItExists
-	f.hooks["dry-run patch "+f.kindAndName(child)] = rejectWhileItExists
+	f.Hooks["apply "+f.KindAndName(child)] = rejectWhileItExists
+	f.Hooks["dry-run patch "+f.KindAndName(child)] = rejectWhileItExists
 	return child
 }
 
 // childByDeletionPolicy builds versions of a child for each policy that a replacement uses. The
 // pods of a StatefulSet keep running, whereas those of a Job must end before it runs again.
 var childByDeletionPolicy = map[metav1.DeletionPropagation]func(version string) client.Object{
-	"Background": func(version string) client.Object { return configMapWithText("home", version) },
-	"Orphan":     func(version string) client.Object { return dbStatefulSet(version + "Gi") },
+	"Background": func(version string) client.Object { return keeptest.ConfigMapWithText("home", version) },
+	"Orphan":     func(version string) client.Object { return keeptest.DbStatefulSet(version + "Gi") },
 	"Foreground": func(version string) client.Object {
-		spec := batchv1.JobSpec{Template: podTemplate("db:" + version)}
-		return &batchv1.Job{ObjectMeta: named("migrate"), Spec: spec}
+		spec := batchv1.JobSpec{Template: keeptest.PodTemplate("db:" + version)}
+		return &batchv1.Job{ObjectMeta: keeptest.Named("migrate"), Spec: spec}
 	},
 }
 
 func TestReplacementUsesThePolicyOfItsKind(t *testing.T) {
 	for policy, childAtVersion := range childByDeletionPolicy {
 		t.Run(string(policy), func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(childAtVersion("1"))
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, childAtVersion("1"))
 			replacement := childAtVersion("2")
 
-			must(t, f.applyWithReplace(replacement))
+			keeptest.Must(t, applyWithReplace(f, replacement))
 
-			f.wantUnchanged(replacement) // Apply has filled it with the stored version
+			f.WantUnchanged(replacement) // Apply has filled it with the stored version
 			expect.Equal(t, "the child has a new UID", replacement.GetUID() != old.GetUID(), true)
-			expect.Equal(t, "deletion policies", f.deletionPolicies, []metav1.DeletionPropagation{policy})
+			expect.Equal(t, "deletion policies", f.DeletionPolicies, []metav1.DeletionPropagation{policy})
 		})
 	}
 }
@@ -79,34 +80,34 @@ func TestChildIsNotReplacedAfterAFailure(t *testing.T) {
 		serverErr   error
 		wantRefused bool // otherwise the error is an ordinary one to retry
 	}{
-		{verb: "get", serverErr: errUnavailable},
-		{verb: "apply", serverErr: errUnavailable},
-		{verb: "apply", serverErr: errDenied, wantRefused: true},
-		{verb: "live get", serverErr: errUnavailable, wantRefused: true}, // reports the rejected apply
-		{verb: "dry-run create", serverErr: errUnavailable},
-		{verb: "dry-run create", serverErr: errDenied, wantRefused: true},
-		{verb: "dry-run create", serverErr: errImmutable, wantRefused: true},
-		{verb: "dry-run patch", serverErr: errUnavailable},
-		{verb: "dry-run patch", serverErr: errDenied, wantRefused: true},
+		{verb: "get", serverErr: keeptest.ErrUnavailable},
+		{verb: "apply", serverErr: keeptest.ErrUnavailable},
+		{verb: "apply", serverErr: keeptest.ErrDenied, wantRefused: true},
+		{verb: "live get", serverErr: keeptest.ErrUnavailable, wantRefused: true}, // reports the rejected apply
+		{verb: "dry-run create", serverErr: keeptest.ErrUnavailable},
+		{verb: "dry-run create", serverErr: keeptest.ErrDenied, wantRefused: true},
+		{verb: "dry-run create", serverErr: keeptest.ErrImmutable, wantRefused: true},
+		{verb: "dry-run patch", serverErr: keeptest.ErrUnavailable},
+		{verb: "dry-run patch", serverErr: keeptest.ErrDenied, wantRefused: true},
 		{verb: "dry-run patch", serverErr: nil, wantRefused: true}, // so no field is immutable
-		{verb: "delete", serverErr: errUnavailable},
+		{verb: "delete", serverErr: keeptest.ErrUnavailable},
 	}
 	for _, tc := range tests {
 		for policy, childAtVersion := range childByDeletionPolicy {
 			name := fmt.Sprintf("%s/%s/%s", policy, tc.verb, apierrors.ReasonForError(tc.serverErr))
 			t.Run(name, func(t *testing.T) {
-				f := newFixture(t)
-				old := f.createImmutableChild(childAtVersion("1"))
-				f.failRequest(tc.verb+" "+f.kindAndName(old), tc.serverErr)
+				f := keeptest.NewFixture(t)
+				old := createImmutableChild(f, childAtVersion("1"))
+				f.FailRequest(tc.verb+" "+f.KindAndName(old), tc.serverErr)
 
-				err := f.applyWithReplace(childAtVersion("2"))
+				err := applyWithReplace(f, childAtVersion("2"))
 
 				if tc.wantRefused {
-					wantReason(t, err, "Refused")
+					keeptest.WantReason(t, err, "Refused")
 				} else {
-					wantUnavailable(t, err)
+					keeptest.WantUnavailable(t, err)
 				}
-				f.wantUnchanged(old)
+				f.WantUnchanged(old)
 			})
 		}
 	}
@@ -118,22 +119,22 @@ func TestChildIsNotReplacedWithoutAReason(t *testing.T) {
 		rule         keep.Rule
 		ownerDeleted bool
 	}{
-		"no rule":                    {text: "new", rule: noRule},
+		"no rule":                    {text: "new", rule: keeptest.NoRule},
 		"the same content":           {text: "old", rule: keep.Replace},
 		"the owner is being deleted": {text: "new", rule: keep.Replace, ownerDeleted: true},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(configMapWithText("home", "old"))
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
 			if tc.ownerDeleted {
-				f.startDeletingSite()
+				f.StartDeletingSite()
 			}
 
-			err := f.apply(keep.With(configMapWithText("home", tc.text), tc.rule))
+			err := f.ApplyChildren(keep.With(keeptest.ConfigMapWithText("home", tc.text), tc.rule))
 
-			wantReason(t, err, "Refused")
-			f.wantUnchanged(old)
+			keeptest.WantReason(t, err, "Refused")
+			f.WantUnchanged(old)
 		})
 	}
 }
@@ -142,85 +143,85 @@ func TestChildIsNotReplacedWithoutAReason(t *testing.T) {
 func TestReplacementBesideAnotherWriter(t *testing.T) {
 	for _, verb := range []string{"live get", "dry-run create", "delete"} {
 		t.Run("orphaned before the "+verb, func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(configMapWithText("home", "old"))
-			f.beforeNext(verb+" ConfigMap home", func() { f.patchAsUser(old, removeOwners) })
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
+			f.BeforeNext(verb+" ConfigMap home", func() { f.PatchAsUser(old, keeptest.RemoveOwners) })
 
-			err := f.applyWithReplace(configMapWithText("home", "new"))
+			err := applyWithReplace(f, keeptest.ConfigMapWithText("home", "new"))
 
-			wantReason(t, err, "NameTaken")
-			f.wantUnchanged(old)
+			keeptest.WantReason(t, err, "NameTaken")
+			f.WantUnchanged(old)
 		})
 		t.Run("another object before the "+verb, func(t *testing.T) {
-			f := newFixture(t)
-			old := f.createImmutableChild(configMapWithText("home", "old"))
-			theirs := configMap("home") // is immutable too
-			f.hooks["dry-run patch ConfigMap home"] = func() error { return errImmutable }
-			f.beforeNext(verb+" ConfigMap home", func() {
-				f.deleteAsUser(old)
-				f.createAsUser(theirs)
+			f := keeptest.NewFixture(t)
+			old := createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
+			theirs := keeptest.ConfigMap("home") // is immutable too
+			f.Hooks["dry-run patch ConfigMap home"] = func() error { return keeptest.ErrImmutable }
+			f.BeforeNext(verb+" ConfigMap home", func() {
+				f.DeleteAsUser(old)
+				f.CreateAsUser(theirs)
 			})
 
-			err := f.applyWithReplace(configMapWithText("home", "new"))
+			err := applyWithReplace(f, keeptest.ConfigMapWithText("home", "new"))
 
-			wantReason(t, err, "NameTaken")
-			f.wantUnchanged(theirs)
+			keeptest.WantReason(t, err, "NameTaken")
+			f.WantUnchanged(theirs)
 		})
 	}
 	t.Run("another object after the delete", func(t *testing.T) {
-		f := newFixture(t)
-		f.createImmutableChild(configMapWithText("home", "old"))
-		theirs := configMap("home")
-		f.beforeNext("delete ConfigMap home", func() {
-			f.beforeNext("live get ConfigMap home", func() { f.createAsUser(theirs) })
+		f := keeptest.NewFixture(t)
+		createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
+		theirs := keeptest.ConfigMap("home")
+		f.BeforeNext("delete ConfigMap home", func() {
+			f.BeforeNext("live get ConfigMap home", func() { f.CreateAsUser(theirs) })
 		})
 
-		err := f.applyWithReplace(configMapWithText("home", "new"))
+		err := applyWithReplace(f, keeptest.ConfigMapWithText("home", "new"))
 
-		wantReason(t, err, "NameTaken")
-		f.wantUnchanged(theirs)
+		keeptest.WantReason(t, err, "NameTaken")
+		f.WantUnchanged(theirs)
 	})
 }
 
 func TestReplacementIsCreatedOnceTheOldChildIsGone(t *testing.T) {
 	t.Run("deleted by somebody else", func(t *testing.T) {
-		f := newFixture(t)
-		old := f.createImmutableChild(configMapWithText("home", "old"))
-		f.beforeNext("delete ConfigMap home", func() { f.deleteAsUser(old) })
+		f := keeptest.NewFixture(t)
+		old := createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
+		f.BeforeNext("delete ConfigMap home", func() { f.DeleteAsUser(old) })
 
-		must(t, f.applyWithReplace(configMapWithText("home", "new")))
+		keeptest.Must(t, applyWithReplace(f, keeptest.ConfigMapWithText("home", "new")))
 
-		f.wantOwners(configMap("home"), "blog")
+		f.WantOwners(keeptest.ConfigMap("home"), "blog")
 	})
 	t.Run("held by a finalizer", func(t *testing.T) {
-		f := newFixture(t)
-		old := f.createImmutableChild(configMapWithText("home", "old"))
-		f.patchAsUser(old, setOtherFinalizer)
+		f := keeptest.NewFixture(t)
+		old := createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
+		f.PatchAsUser(old, keeptest.SetOtherFinalizer)
 
 		for range 2 {
-			wantReason(t, f.applyWithReplace(configMapWithText("home", "new")), "ChildDeleting")
+			keeptest.WantReason(t, applyWithReplace(f, keeptest.ConfigMapWithText("home", "new")), "ChildDeleting")
 		}
 
-		f.patchAsUser(configMap("home"), removeFinalizers)
-		must(t, f.applyWithReplace(configMapWithText("home", "new")))
-		expect.Equal(t, "deletions sent", len(f.deletionPolicies), 1)
+		f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveFinalizers)
+		keeptest.Must(t, applyWithReplace(f, keeptest.ConfigMapWithText("home", "new")))
+		expect.Equal(t, "deletions sent", len(f.DeletionPolicies), 1)
 	})
 }
 
 // The dry-run patch must act like an Update: it replaces all content, and only in the version that
 // was read. The test captures that patch, and sends it for real.
 func TestDryRunBeforeAReplacementStandsForAnUpdate(t *testing.T) {
-	f := newFixture(t)
-	old := f.createImmutableChild(configMapWithText("home", "old"))
-	replacement := configMap("home")
+	f := keeptest.NewFixture(t)
+	old := createImmutableChild(f, keeptest.ConfigMapWithText("home", "old"))
+	replacement := keeptest.ConfigMap("home")
 	replacement.Labels = map[string]string{"new": "label"}
 	replacement.BinaryData = map[string][]byte{"new": {1}}
-	f.failRequest("delete ConfigMap home", errUnavailable) // keeps the old child
-	wantUnavailable(t, f.applyWithReplace(replacement))
-	patch := client.RawPatch(types.JSONPatchType, []byte(f.lastBody["patch"]))
+	f.FailRequest("delete ConfigMap home", keeptest.ErrUnavailable) // keeps the old child
+	keeptest.WantUnavailable(t, applyWithReplace(f, replacement))
+	patch := client.RawPatch(types.JSONPatchType, []byte(f.LastBody["patch"]))
 
-	patched := configMap("home")
-	must(t, f.Client.Patch(f.ctx, patched, patch))
+	patched := keeptest.ConfigMap("home")
+	keeptest.Must(t, f.Client.Patch(f.Context, patched, patch))
 
 	expect.Equal(t, "keys in data", len(patched.Data), 0)
 	expect.Equal(t, "keys in binaryData", len(patched.BinaryData), 1)
@@ -228,7 +229,7 @@ func TestDryRunBeforeAReplacementStandsForAnUpdate(t *testing.T) {
 	expect.Equal(t, "same content hash annotation", maps.Equal(patched.Annotations, old.GetAnnotations()), false)
 
 	// The object has a new version now, so the same patch fails.
-	wantConflict(t, f.Client.Patch(f.ctx, patched, patch))
+	keeptest.WantConflict(t, f.Client.Patch(f.Context, patched, patch))
 }
 
 // The server silently keeps clusterIP: None if an apply omits it. So Apply itself has to notice
@@ -250,34 +251,34 @@ func TestHeadlessServiceIsReplacedOnlyForAnAddress(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			headless := serviceNamed("db")
+			f := keeptest.NewFixture(t)
+			headless := keeptest.ServiceNamed("db")
 			headless.Spec.ClusterIP = "None"
-			must(t, f.applyWithReplace(headless))
+			keeptest.Must(t, applyWithReplace(f, headless))
 
-			err := f.apply(keep.With(&corev1.Service{ObjectMeta: named("db"), Spec: tc.spec}, tc.rule))
+			err := f.ApplyChildren(keep.With(&corev1.Service{ObjectMeta: keeptest.Named("db"), Spec: tc.spec}, tc.rule))
 
 			expect.Equal(t, fmt.Sprintf("rejected (%v)", err), err != nil, tc.wantErr)
-			expect.Equal(t, "replaced", len(f.deletionPolicies) > 0, tc.wantReplaced)
+			expect.Equal(t, "replaced", len(f.DeletionPolicies) > 0, tc.wantReplaced)
 		})
 	}
 }
 
 // If a webhook makes the new Service headless again, further replacements would loop forever.
 func TestServiceThatAWebhookMakesHeadlessIsReplacedOnce(t *testing.T) {
-	f := newFixture(t)
-	service := fromJSONFields(t, `"apiVersion":"v1","kind":"Service",
+	f := keeptest.NewFixture(t)
+	service := keeptest.FromJSONFields(t, `"apiVersion":"v1","kind":"Service",
 		"metadata":{"namespace":"default","name":"db"}`)
-	applyService := f.applyCallFor(service, keep.Replace)
-	must(t, applyService())
-	makeHeadless := func(obj client.Object) { f.patchAsUser(obj, `{"spec":{"clusterIP":"None"}}`) }
-	makeHeadless(serviceNamed("db"))
-	f.mutateResponse = makeHeadless
+	applyService := applyCallFor(f, service, keep.Replace)
+	keeptest.Must(t, applyService())
+	makeHeadless := func(obj client.Object) { f.PatchAsUser(obj, `{"spec":{"clusterIP":"None"}}`) }
+	makeHeadless(keeptest.ServiceNamed("db"))
+	f.MutateResponse = makeHeadless
 
-	must(t, applyService())
-	wantError(t, applyService(), "the same as before")
-	expect.Equal(t, "deletions sent", len(f.deletionPolicies), 1)
+	keeptest.Must(t, applyService())
+	keeptest.WantError(t, applyService(), "the same as before")
+	expect.Equal(t, "deletions sent", len(f.DeletionPolicies), 1)
 
 	// Initial accepts what the webhook has done, also if it names a parent of the field.
-	f.mustApply(keep.With(serviceNamed("db"), keep.Initial("spec")))
+	f.MustApply(keep.With(keeptest.ServiceNamed("db"), keep.Initial("spec")))
 }

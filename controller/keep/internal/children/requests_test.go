@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/reads"
 )
@@ -37,13 +38,13 @@ type callUnderTest func() error
 
 // checkRequests checks that the call which prepare returns sends the comma-separated verbs in want.
 // It then fails each request in turn: the call must report that, and must succeed when repeated.
-func checkRequests(t *testing.T, name, want string, prepare func(*fixture) callUnderTest) {
-	setUp := func(t *testing.T) (*fixture, callUnderTest) {
-		f := newFixture(t)
-		f.ctx = reads.WithWatcher(f.ctx, ownsAllKinds{})
-		f.knowsScopes = true
+func checkRequests(t *testing.T, name, want string, prepare func(*keeptest.Fixture) callUnderTest) {
+	setUp := func(t *testing.T) (*keeptest.Fixture, callUnderTest) {
+		f := keeptest.NewFixture(t)
+		f.Context = reads.WithWatcher(f.Context, keeptest.OwnsAllKinds{})
+		f.KnowsScopes = true
 		call := prepare(f)
-		f.sentVerbs = nil
+		f.SentVerbs = nil
 		return f, call
 	}
 
@@ -53,56 +54,56 @@ func checkRequests(t *testing.T, name, want string, prepare func(*fixture) callU
 		expect.ErrorIs(t, "call", call(), nil)
 
 		wantVerbs := strings.Split(strings.ReplaceAll(want, " (optional)", ""), ", ")
-		expect.Equal(t, "requests", f.sentVerbs, wantVerbs)
+		expect.Equal(t, "requests", f.SentVerbs, wantVerbs)
 	})
 	for i, verb := range strings.Split(want, ", ") {
 		t.Run(fmt.Sprintf("%s/request %d fails", name, i+1), func(t *testing.T) {
 			f, call := setUp(t)
-			f.failAt = i + 1
+			f.FailAt = i + 1
 
 			err := call()
 
 			if !strings.HasSuffix(verb, " (optional)") {
-				wantUnavailable(t, err)
+				keeptest.WantUnavailable(t, err)
 			}
-			must(t, call())
+			keeptest.Must(t, call())
 		})
 	}
 }
 
 // applyCallFor returns a call that applies a fresh copy of child. It removes all other kinds from
 // the set, so that pruning needs only one list.
-func (f *fixture) applyCallFor(child client.Object, rules ...keep.Rule) callUnderTest {
-	kind, _, _ := strings.Cut(f.kindAndName(child), " ")
-	isOtherKind := func(list client.ObjectList) bool { return f.kindAndName(list) != kind }
-	f.set.Kinds = slices.DeleteFunc(f.set.Kinds, isOtherKind)
-	return func() error { return f.apply(clone(keep.With(child, rules...))) }
+func applyCallFor(f *keeptest.Fixture, child client.Object, rules ...keep.Rule) callUnderTest {
+	kind, _, _ := strings.Cut(f.KindAndName(child), " ")
+	isOtherKind := func(list client.ObjectList) bool { return f.KindAndName(list) != kind }
+	f.Set.Kinds = slices.DeleteFunc(f.Set.Kinds, isOtherKind)
+	return func() error { return f.ApplyChildren(keeptest.Clone(keep.With(child, rules...))) }
 }
 
 // A new child costs one write. Only Replace with claim templates looks for PVCs to grow first.
 func TestRequestsForANewChild(t *testing.T) {
-	withoutPVCs := dbStatefulSet("1Gi")
+	withoutPVCs := keeptest.DbStatefulSet("1Gi")
 	withoutPVCs.Spec.VolumeClaimTemplates = nil
 	tests := map[string]struct {
 		child client.Object
 		rule  keep.Rule
 	}{
-		"ConfigMap, Once":                   {child: configMap("home"), rule: keep.Once},
-		"StatefulSet, no rule":              {child: dbStatefulSet("1Gi")},
+		"ConfigMap, Once":                   {child: keeptest.ConfigMap("home"), rule: keep.Once},
+		"StatefulSet, no rule":              {child: keeptest.DbStatefulSet("1Gi")},
 		"StatefulSet without PVCs, Replace": {child: withoutPVCs, rule: keep.Replace},
-		"Service, Replace":                  {child: serviceNamed("db"), rule: keep.Replace},
+		"Service, Replace":                  {child: keeptest.ServiceNamed("db"), rule: keep.Replace},
 	}
 	for name, tc := range tests {
-		checkRequests(t, name, "get, apply, list", func(f *fixture) callUnderTest {
-			return f.applyCallFor(tc.child, tc.rule)
+		checkRequests(t, name, "get, apply, list", func(f *keeptest.Fixture) callUnderTest {
+			return applyCallFor(f, tc.child, tc.rule)
 		})
 	}
 
 	// The PVC has no labels, so it is found only by its name, after the list by labels and data-db-0.
 	want := "get, live list, live list, live list, live list, dry-run create, live list, patch, apply, list"
-	checkRequests(t, "StatefulSet with a small PVC, Replace", want, func(f *fixture) callUnderTest {
-		f.createAsUser(newPVC("default", "log-db-0", "1Gi"))
-		return f.applyCallFor(dbStatefulSet("2Gi"), keep.Replace)
+	checkRequests(t, "StatefulSet with a small PVC, Replace", want, func(f *keeptest.Fixture) callUnderTest {
+		f.CreateAsUser(keeptest.NewPVC("default", "log-db-0", "1Gi"))
+		return applyCallFor(f, keeptest.DbStatefulSet("2Gi"), keep.Replace)
 	})
 }
 
@@ -122,49 +123,51 @@ func TestRequestsForAnUnchangedChild(t *testing.T) {
 		"Initial, transform": {rule: initial, want: "get, live get, apply, list"},
 	}
 	for name, tc := range tests {
-		checkRequests(t, name, tc.want, func(f *fixture) callUnderTest {
-			f.hasNoTransform = tc.hasNoTransform
-			f.mustApply(keep.With(configMap("home"), tc.rule))
-			return f.applyCallFor(configMap("home"), tc.rule)
+		checkRequests(t, name, tc.want, func(f *keeptest.Fixture) callUnderTest {
+			f.HasNoTransform = tc.hasNoTransform
+			f.MustApply(keep.With(keeptest.ConfigMap("home"), tc.rule))
+			return applyCallFor(f, keeptest.ConfigMap("home"), tc.rule)
 		})
 	}
 
-	checkRequests(t, "not watched", "get, apply, list", func(f *fixture) callUnderTest {
-		f.ctx = f.t.Context() // has no watcher
-		f.mustApply(serviceNamed("db"))
-		return f.applyCallFor(serviceNamed("db"))
+	checkRequests(t, "not watched", "get, apply, list", func(f *keeptest.Fixture) callUnderTest {
+		f.Context = f.T.Context() // has no watcher
+		f.MustApply(keeptest.ServiceNamed("db"))
+		return applyCallFor(f, keeptest.ServiceNamed("db"))
 	})
 
 	want := "get, apply, live get, apply, get, list"
-	checkRequests(t, "the cache catches up only after the apply", want, func(f *fixture) callUnderTest {
-		f.mustApply(configMap("home"))
-		f.freezeEmptyCache()
-		f.mutateResponse = func(client.Object) { f.cache = f.Client }
-		return f.applyCallFor(configMap("home"))
+	checkRequests(t, "the cache catches up only after the apply", want, func(f *keeptest.Fixture) callUnderTest {
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FreezeEmptyCache()
+		f.MutateResponse = func(client.Object) { f.Cache = f.Client }
+		return applyCallFor(f, keeptest.ConfigMap("home"))
 	})
 }
 
 // An existing object that keep has not applied before needs patches to become a child.
 func TestRequestsOfATakeOver(t *testing.T) {
 	want := "get, live get, patch, apply, patch, apply, list"
-	checkRequests(t, "a policy denies patches until the first apply", want, func(f *fixture) callUnderTest {
-		f.createLegacyChild(configMapWithText("home", "forbidden"))
-		f.failRequest("patch ConfigMap home", errDenied)
-		f.mutateResponse = func(client.Object) { f.stopFailing() }
-		return f.applyCallFor(configMap("home"))
+	checkRequests(t, "a policy denies patches until the first apply", want, func(f *keeptest.Fixture) callUnderTest {
+		f.CreateLegacyChild(keeptest.ConfigMapWithText("home", "forbidden"))
+		f.FailRequest("patch ConfigMap home", keeptest.ErrDenied)
+		f.MutateResponse = func(client.Object) { f.StopFailing() }
+		return applyCallFor(f, keeptest.ConfigMap("home"))
 	})
 
 	want = "get, live get, live get, patch, patch, list"
-	checkRequests(t, "a Job is adopted with Once", want, func(f *fixture) callUnderTest {
-		f.createAsUser(&batchv1.Job{ObjectMeta: named("migrate")})
-		return f.applyCallFor(&batchv1.Job{ObjectMeta: named("migrate")}, keep.Adopt, keep.Once)
+	checkRequests(t, "a Job is adopted with Once", want, func(f *keeptest.Fixture) callUnderTest {
+		f.CreateAsUser(&batchv1.Job{ObjectMeta: keeptest.Named("migrate")})
+		return applyCallFor(f, &batchv1.Job{ObjectMeta: keeptest.Named("migrate")}, keep.Adopt, keep.Once)
 	})
 
 	want = "live get, patch, patch, list"
-	checkRequests(t, "retained by Delete", want, func(f *fixture) callUnderTest {
-		f.set = configMapSet
-		f.createLegacyChild(configMapWithText("home", "old"))
-		return func() error { return f.deleteChildren(configMap("other"), retained(configMap("home"))) }
+	checkRequests(t, "retained by Delete", want, func(f *keeptest.Fixture) callUnderTest {
+		f.Set = keeptest.ConfigMapSet
+		f.CreateLegacyChild(keeptest.ConfigMapWithText("home", "old"))
+		return func() error {
+			return f.DeleteChildren(keeptest.ConfigMap("other"), keeptest.Retained(keeptest.ConfigMap("home")))
+		}
 	})
 }
 
@@ -172,54 +175,54 @@ func TestRequestsOfATakeOver(t *testing.T) {
 const rejectedApply = "get, skippable apply, live get (optional), "
 
 // wantLoggedAtTheEnd checks the log after the call under test has run.
-func (f *fixture) wantLoggedAtTheEnd(want string) { f.t.Cleanup(func() { f.wantLogged(want) }) }
+func wantLoggedAtTheEnd(f *keeptest.Fixture, want string) { f.T.Cleanup(func() { f.WantLogged(want) }) }
 
 func TestRequestsOfAReplacement(t *testing.T) {
 	const want = rejectedApply + "dry-run create, dry-run patch, delete, live get, apply, list"
-	checkRequests(t, "a StatefulSet without PVCs", want, func(f *fixture) callUnderTest {
-		f.createImmutableChild(&appsv1.StatefulSet{ObjectMeta: named("db")})
-		changed := &appsv1.StatefulSet{ObjectMeta: named("db")}
+	checkRequests(t, "a StatefulSet without PVCs", want, func(f *keeptest.Fixture) callUnderTest {
+		createImmutableChild(f, &appsv1.StatefulSet{ObjectMeta: keeptest.Named("db")})
+		changed := &appsv1.StatefulSet{ObjectMeta: keeptest.Named("db")}
 		changed.Spec.MinReadySeconds = 1
-		f.wantLoggedAtTheEnd(`replace it" "child"="StatefulSet default/db"`)
-		return f.applyCallFor(changed, keep.Replace)
+		wantLoggedAtTheEnd(f, `replace it" "child"="StatefulSet default/db"`)
+		return applyCallFor(f, changed, keep.Replace)
 	})
 }
 
 func TestRequestsOfARepair(t *testing.T) {
 	const want = rejectedApply + "live get, dry-run create (optional), patch, patch, apply, list"
-	checkRequests(t, "conflicting probes", want, func(f *fixture) callUnderTest {
-		f.createDBWithUsersTCPProbe()
-		f.wantLoggedAtTheEnd("Repaired a child")
-		return f.applyCallFor(dbWithGRPCProbe())
+	checkRequests(t, "conflicting probes", want, func(f *keeptest.Fixture) callUnderTest {
+		createDBWithUsersTCPProbe(f)
+		wantLoggedAtTheEnd(f, "Repaired a child")
+		return applyCallFor(f, dbWithGRPCProbe())
 	})
 }
 
 // An empty spec costs further applies only if the server turns it into null.
 func TestRequestsForAnEmptiedObject(t *testing.T) {
-	createWithEmptySpec := func(f *fixture) callUnderTest {
-		backup := fromJSONFields(f.t, `"apiVersion":"example.com/v1","kind":"Backup",
+	createWithEmptySpec := func(f *keeptest.Fixture) callUnderTest {
+		backup := keeptest.FromJSONFields(f.T, `"apiVersion":"example.com/v1","kind":"Backup",
 			"metadata":{"namespace":"default","name":"b"},"spec":{}`)
-		f.set.Kinds = []client.ObjectList{emptyListFor(backup)}
-		apply := f.applyCallFor(backup)
-		must(f.t, apply())
+		f.Set.Kinds = []client.ObjectList{emptyListFor(backup)}
+		apply := applyCallFor(f, backup)
+		keeptest.Must(f.T, apply())
 		return apply
 	}
 
 	checkRequests(t, "stored", "get, skippable apply, list", createWithEmptySpec)
 
-	checkRequests(t, "stored as null", "get, skippable apply, apply, list", func(f *fixture) callUnderTest {
-		f.mutateResponse = func(obj client.Object) { obj.(*unstructured.Unstructured).Object["spec"] = nil }
+	checkRequests(t, "stored as null", "get, skippable apply, apply, list", func(f *keeptest.Fixture) callUnderTest {
+		f.MutateResponse = func(obj client.Object) { obj.(*unstructured.Unstructured).Object["spec"] = nil }
 		return createWithEmptySpec(f)
 	})
 
-	checkRequests(t, "rejected as null", rejectedApply+"apply, apply, list", func(f *fixture) callUnderTest {
+	checkRequests(t, "rejected as null", rejectedApply+"apply, apply, list", func(f *keeptest.Fixture) callUnderTest {
 		apply := createWithEmptySpec(f)
 		// The server rejects each apply until one has removed the spec.
-		f.onRequest("apply Backup b", func() error {
-			if strings.Contains(f.lastBody["apply"], `"spec"`) {
-				return invalidFieldsError(`must be of type object: "null"`, "spec")
+		f.OnRequest("apply Backup b", func() error {
+			if strings.Contains(f.LastBody["apply"], `"spec"`) {
+				return keeptest.InvalidFieldsError(`must be of type object: "null"`, "spec")
 			}
-			f.stopFailing()
+			f.StopFailing()
 			return nil
 		})
 		return apply
@@ -228,28 +231,28 @@ func TestRequestsForAnEmptiedObject(t *testing.T) {
 
 // Delete asks the server about orphaned children only if there are PVCs in other namespaces.
 func TestRequestsOfDelete(t *testing.T) {
-	checkRequests(t, "in one namespace", "list, delete, delete, list", func(f *fixture) callUnderTest {
-		f.set = newSet("site", &corev1.PersistentVolumeClaimList{})
-		f.set.KeepGoing = true
-		f.mustApply(newPVC("default", "a", "1Gi"), newPVC("default", "b", "1Gi"))
-		f.startDeletingSite()
-		f.wantLoggedAtTheEnd(`desired" "child"="PersistentVolumeClaim default/b"`)
-		return func() error { return f.deleteChildren() }
+	checkRequests(t, "in one namespace", "list, delete, delete, list", func(f *keeptest.Fixture) callUnderTest {
+		f.Set = keeptest.NewSet("site", &corev1.PersistentVolumeClaimList{})
+		f.Set.KeepGoing = true
+		f.MustApply(keeptest.NewPVC("default", "a", "1Gi"), keeptest.NewPVC("default", "b", "1Gi"))
+		f.StartDeletingSite()
+		wantLoggedAtTheEnd(f, `desired" "child"="PersistentVolumeClaim default/b"`)
+		return func() error { return f.DeleteChildren() }
 	})
 
-	checkRequests(t, "no PVCs elsewhere", "list, list, delete, list", func(f *fixture) callUnderTest {
-		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}}
-		f.mustApply(newPVC("default", "a", "1Gi"))
-		f.startDeletingSite()
-		return func() error { return f.deleteChildren() }
+	checkRequests(t, "no PVCs elsewhere", "list, list, delete, list", func(f *keeptest.Fixture) callUnderTest {
+		f.Set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}}
+		f.MustApply(keeptest.NewPVC("default", "a", "1Gi"))
+		f.StartDeletingSite()
+		return func() error { return f.DeleteChildren() }
 	})
 
-	checkRequests(t, "orphaned PVCs", "list, live list, live list, list, list", func(f *fixture) callUnderTest {
-		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.ConfigMapList{}}
-		f.mustApply(configMap("home"), teamPVC(), newPVC("team", "log", "1Gi"))
-		f.startDeletingSite()
-		f.patchAsUser(configMap("home"), removeOwners)
-		return func() error { return f.deleteChildren() }
+	checkRequests(t, "orphaned PVCs", "list, live list, live list, list, list", func(f *keeptest.Fixture) callUnderTest {
+		f.Set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.ConfigMapList{}}
+		f.MustApply(keeptest.ConfigMap("home"), keeptest.TeamPVC(), keeptest.NewPVC("team", "log", "1Gi"))
+		f.StartDeletingSite()
+		f.PatchAsUser(keeptest.ConfigMap("home"), keeptest.RemoveOwners)
+		return func() error { return f.DeleteChildren() }
 	})
 }
 
@@ -260,41 +263,42 @@ func TestRequestsForHoldersInAnotherSet(t *testing.T) {
 		retainNamespace = ", live list, get (optional), live get, patch"
 		want            = applyBothPVCs + retainNamespace + retainNamespace
 	)
-	checkRequests(t, "two Namespaces", want, func(f *fixture) callUnderTest {
-		f.useClusterScopedSite()
-		f.ctx = asOneReconcile(f.ctx)
-		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.NamespaceList{}}
-		f.mustApply(teamNamespace(), &corev1.Namespace{ObjectMeta: named("shop")})
+	checkRequests(t, "two Namespaces", want, func(f *keeptest.Fixture) callUnderTest {
+		f.UseClusterScopedSite()
+		f.Context = keeptest.AsOneReconcile(f.Context)
+		f.Set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.NamespaceList{}}
+		f.MustApply(keeptest.TeamNamespace(), &corev1.Namespace{ObjectMeta: keeptest.Named("shop")})
 
-		f.set.FieldOwner = "data"
-		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}}
+		f.Set.FieldOwner = "data"
+		f.Set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}}
 		return func() error {
-			return f.apply(keep.With(retained(teamPVC()), keep.Recreate), keep.With(retained(newPVC("shop", "data", "1Gi")), keep.Recreate))
+			return f.ApplyChildren(keep.With(keeptest.Retained(keeptest.TeamPVC()), keep.Recreate),
+				keep.With(keeptest.Retained(keeptest.NewPVC("shop", "data", "1Gi")), keep.Recreate))
 		}
 	})
 }
 
 // Status needs one write. If the work has written the object, it first reads the stored status.
 func TestRequestsForTheStatus(t *testing.T) {
-	save := func(f *fixture) error { return keep.SaveStatus(f.ctx, f, f.site) }
-	changeAndSave := func(f *fixture) error {
-		f.site.Status.Available++
+	save := func(f *keeptest.Fixture) error { return keep.SaveStatus(f.Context, f, f.Site) }
+	changeAndSave := func(f *keeptest.Fixture) error {
+		f.Site.Status.Available++
 		return save(f)
 	}
-	addFinalizer := func(f *fixture) error {
-		return onlyError(keep.Finalizer(f.ctx, f, f.site, "example.com/a", doNothing))
+	addFinalizer := func(f *keeptest.Fixture) error {
+		return keeptest.OnlyError(keep.Finalizer(f.Context, f, f.Site, "example.com/a", keeptest.DoNothing))
 	}
-	ensureExisting := func(f *fixture) error {
+	ensureExisting := func(f *keeptest.Fixture) error {
 		find := func() (*int, error) { return new(1), nil }
 		external := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: find, NoPlace: true, NoCluster: true}
-		return onlyError(external.Ensure(f.ctx, f, f.site, doNothing))
+		return keeptest.OnlyError(external.Ensure(f.Context, f, f.Site, keeptest.DoNothing))
 	}
 	tests := map[string]struct {
-		work       func(*fixture) error
+		work       func(*keeptest.Fixture) error
 		staleCache bool
 		want       string
 	}{
-		"no work":   {work: func(*fixture) error { return nil }, want: "status"},
+		"no work":   {work: func(*keeptest.Fixture) error { return nil }, want: "status"},
 		"Finalizer": {work: addFinalizer, want: "patch, get (optional), status"},
 		"SaveStatus without a change": {
 			work: save,
@@ -314,13 +318,13 @@ func TestRequestsForTheStatus(t *testing.T) {
 		},
 	}
 	for name, tc := range tests {
-		checkRequests(t, name, tc.want, func(f *fixture) callUnderTest {
+		checkRequests(t, name, tc.want, func(f *keeptest.Fixture) callUnderTest {
 			if tc.staleCache {
-				f.freezeCacheWith(f.site)
-				f.patchAsUser(f.site, setOtherFinalizer)
+				f.FreezeCacheWith(f.Site)
+				f.PatchAsUser(f.Site, keeptest.SetOtherFinalizer)
 			}
 			work := func(context.Context) error { return tc.work(f) }
-			return func() error { return f.runInStatus(work) }
+			return func() error { return f.RunInStatus(work) }
 		})
 	}
 }
@@ -339,18 +343,18 @@ func TestRequestsForAUsedObject(t *testing.T) {
 		"deletion, missing object": {next: "typo", deleting: true, want: "live get, list, live get, patch, patch, patch"},
 	}
 	for name, tc := range tests {
-		checkRequests(t, name, tc.want, func(f *fixture) callUnderTest {
+		checkRequests(t, name, tc.want, func(f *keeptest.Fixture) callUnderTest {
 			use := func(name string) error {
-				done, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap(name), doNothing)
-				wantDone := err != nil || f.site.DeletionTimestamp != nil
-				expect.Equal(f.t, fmt.Sprintf("done with the error %v", err), done, wantDone)
+				done, err := keep.FinalizerUsing(f.Context, f, f.Site, keeptest.SiteFinalizer, keeptest.ConfigMap(name), keeptest.DoNothing)
+				wantDone := err != nil || f.Site.DeletionTimestamp != nil
+				expect.Equal(f.T, fmt.Sprintf("done with the error %v", err), done, wantDone)
 				return err
 			}
-			f.createAsUser(configMap("a"))
-			f.createAsUser(configMap("b"))
-			must(f.t, use("a"))
+			f.CreateAsUser(keeptest.ConfigMap("a"))
+			f.CreateAsUser(keeptest.ConfigMap("b"))
+			keeptest.Must(f.T, use("a"))
 			if tc.deleting {
-				f.startDeletingSite()
+				f.StartDeletingSite()
 			}
 			return func() error { return use(tc.next) }
 		})

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -22,7 +23,7 @@ const restoreAdvice = "; if you have restored it, label it "
 // the labels that NameTaken prints. That also holds while the owner is being deleted, when a last
 // backup may need the object.
 func TestTakenNamePrintsTheLabelsOfARestoredChild(t *testing.T) {
-	pvc, secret := newPVC("default", "data", "1Gi"), &corev1.Secret{ObjectMeta: named("password")}
+	pvc, secret := keeptest.NewPVC("default", "data", "1Gi"), &corev1.Secret{ObjectMeta: keeptest.Named("password")}
 	tests := map[string]struct {
 		child        client.Object
 		ownerDeleted bool
@@ -30,35 +31,35 @@ func TestTakenNamePrintsTheLabelsOfARestoredChild(t *testing.T) {
 	}{
 		"PVC":                       {child: pvc, wantLabels: 1},
 		"Secret":                    {child: secret, wantLabels: 1},
-		"PVC in another namespace":  {child: teamPVC(), wantLabels: 1},
+		"PVC in another namespace":  {child: keeptest.TeamPVC(), wantLabels: 1},
 		"PVC of a deleted owner":    {child: pvc, ownerDeleted: true, wantLabels: 2},
 		"Secret of a deleted owner": {child: secret, ownerDeleted: true, wantLabels: 2},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.set.Kinds = append(f.set.Kinds, &corev1.SecretList{})
-			restored := clone(tc.child)
-			f.createAsUser(restored)
+			f := keeptest.NewFixture(t)
+			f.Set.Kinds = append(f.Set.Kinds, &corev1.SecretList{})
+			restored := keeptest.Clone(tc.child)
+			f.CreateAsUser(restored)
 			if tc.ownerDeleted {
-				f.startDeletingSite()
+				f.StartDeletingSite()
 			}
 
-			err := f.apply(keep.With(clone(tc.child), keep.Retain, keep.Once))
+			err := f.ApplyChildren(keep.With(keeptest.Clone(tc.child), keep.Retain, keep.Once))
 
-			wantReason(t, err, "NameTaken")
-			wantError(t, err, ": use another name")
-			wantError(t, err, restoreAdvice+ownerLabel+"=")
+			keeptest.WantReason(t, err, "NameTaken")
+			keeptest.WantError(t, err, ": use another name")
+			keeptest.WantError(t, err, restoreAdvice+keeptest.OwnerLabel+"=")
 			_, arguments, _ := strings.Cut(err.Error(), restoreAdvice)
 			advised, err := labels.ConvertSelectorToLabelsMap(strings.ReplaceAll(arguments, " ", ","))
-			must(t, err)
+			keeptest.Must(t, err)
 			expect.Equal(t, "advised labels", len(advised), tc.wantLabels)
 
 			for key, value := range advised {
-				f.patchAsUser(restored, fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, key, value))
+				f.PatchAsUser(restored, fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, key, value))
 			}
-			f.mustApply(keep.With(clone(tc.child), keep.Retain, keep.Once))
-			f.wantNoOwners(restored)
+			f.MustApply(keep.With(keeptest.Clone(tc.child), keep.Retain, keep.Once))
+			f.WantNoOwners(restored)
 		})
 	}
 }
@@ -66,22 +67,22 @@ func TestTakenNamePrintsTheLabelsOfARestoredChild(t *testing.T) {
 // The label hands an object over to the owner, so it is not offered for an object that the owner
 // would delete.
 func TestTakenNamePrintsNoLabelForOtherObjects(t *testing.T) {
-	pvc := newPVC("default", "data", "1Gi")
+	pvc := keeptest.NewPVC("default", "data", "1Gi")
 	ofAnotherOwner := pvc.DeepCopy()
-	ofAnotherOwner.Labels = map[string]string{ownerLabel: "other"}
+	ofAnotherOwner.Labels = map[string]string{keeptest.OwnerLabel: "other"}
 	tests := map[string]struct{ existing, child client.Object }{
-		"not retained":  {existing: pvc, child: clone(pvc)},
-		"another owner": {existing: ofAnotherOwner, child: clone(pvc)},
+		"not retained":  {existing: pvc, child: keeptest.Clone(pvc)},
+		"another owner": {existing: ofAnotherOwner, child: keeptest.Clone(pvc)},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.createAsUser(clone(tc.existing))
+			f := keeptest.NewFixture(t)
+			f.CreateAsUser(keeptest.Clone(tc.existing))
 
-			err := f.apply(tc.child)
+			err := f.ApplyChildren(tc.child)
 
-			wantReason(t, err, "NameTaken")
-			if strings.Contains(err.Error(), ownerLabel+"=") {
+			keeptest.WantReason(t, err, "NameTaken")
+			if strings.Contains(err.Error(), keeptest.OwnerLabel+"=") {
 				t.Errorf("got %q, want no label", err)
 			}
 		})

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"testing"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 )
 
 // A child that gets the rule Retain must lose its owner reference as soon as possible, or the
@@ -22,46 +23,48 @@ func TestUnfinishedApplyRetainsAndDoesNotPrune(t *testing.T) {
 		firstChild client.Object
 		wantErr    string
 	}{
-		"invalid child":   {firstChild: configMap(""), wantErr: "has no name"},
-		"failing request": {firstChild: configMap("failing"), wantErr: "is restarting"},
-		"child not ready": {firstChild: dbStatefulSet("1Gi"), wantErr: "StatefulSet"},
-		"not in Kinds":    {firstChild: secretNamed("key"), wantErr: "never be pruned"},
+		"invalid child":   {firstChild: keeptest.ConfigMap(""), wantErr: "has no name"},
+		"failing request": {firstChild: keeptest.ConfigMap("failing"), wantErr: "is restarting"},
+		"child not ready": {firstChild: keeptest.DbStatefulSet("1Gi"), wantErr: "StatefulSet"},
+		"not in Kinds":    {firstChild: keeptest.SecretNamed("key"), wantErr: "never be pruned"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.set.KeepGoing = true
-			f.mustApply(configMap("a"), configMap("b"), configMap("old"))
-			f.hooks["apply ConfigMap failing"] = func() error { return errUnavailable }
+			f := keeptest.NewFixture(t)
+			f.Set.KeepGoing = true
+			f.MustApply(keeptest.ConfigMap("a"), keeptest.ConfigMap("b"), keeptest.ConfigMap("old"))
+			f.Hooks["apply ConfigMap failing"] = func() error { return keeptest.ErrUnavailable }
 			firstStage := []client.Object{tc.firstChild}
-			secondStage := []client.Object{retained(configMap("a")), retained(configMap("b")), configMap("new")}
+			secondStage := []client.Object{
+				keeptest.Retained(keeptest.ConfigMap("a")), keeptest.Retained(keeptest.ConfigMap("b")), keeptest.ConfigMap("new"),
+			}
 
-			err := f.set.ApplyStages(t.Context(), f, f.site, firstStage, secondStage)
+			err := f.Set.ApplyStages(t.Context(), f, f.Site, firstStage, secondStage)
 
-			wantError(t, err, tc.wantErr)
-			f.wantConfigMaps("a", "b", "old")
-			f.wantNoOwners(configMap("a"))
-			f.wantNoOwners(configMap("b"))
+			keeptest.WantError(t, err, tc.wantErr)
+			f.WantConfigMaps("a", "b", "old")
+			f.WantNoOwners(keeptest.ConfigMap("a"))
+			f.WantNoOwners(keeptest.ConfigMap("b"))
 		})
 	}
 	t.Run("a failure to retain is reported beside an invalid child", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		f.failRequest("patch ConfigMap home", errUnavailable)
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FailRequest("patch ConfigMap home", keeptest.ErrUnavailable)
 
-		err := f.apply(configMap(""), retained(configMap("home")))
+		err := f.ApplyChildren(keeptest.ConfigMap(""), keeptest.Retained(keeptest.ConfigMap("home")))
 
-		wantError(t, err, "ConfigMap default/home: the server is restarting")
+		keeptest.WantError(t, err, "ConfigMap default/home: the server is restarting")
 	})
 	t.Run("a child is desired twice, once with Retain", func(t *testing.T) {
-		f := newFixture(t)
-		f.set.KeepGoing = true
-		f.mustApply(configMap("home"))
+		f := keeptest.NewFixture(t)
+		f.Set.KeepGoing = true
+		f.MustApply(keeptest.ConfigMap("home"))
 
-		err := f.apply(configMap("home"), retained(configMap("home")))
+		err := f.ApplyChildren(keeptest.ConfigMap("home"), keeptest.Retained(keeptest.ConfigMap("home")))
 
-		wantError(t, err, "desired twice")
-		f.wantNoOwners(configMap("home"))
+		keeptest.WantError(t, err, "desired twice")
+		f.WantNoOwners(keeptest.ConfigMap("home"))
 	})
 }
 
@@ -69,53 +72,55 @@ func TestUnfinishedApplyRetainsAndDoesNotPrune(t *testing.T) {
 func TestDeleteRetainsFirst(t *testing.T) {
 	for _, failingRequest := range []string{"live get ConfigMap c", "patch ConfigMap c"} {
 		t.Run(failingRequest, func(t *testing.T) {
-			f := newFixture(t)
-			f.mustApply(configMap("a"), configMap("b"), configMap("c"))
-			children := []client.Object{configMap("a"), retained(configMap("b")), retained(configMap("c"))}
+			f := keeptest.NewFixture(t)
+			f.MustApply(keeptest.ConfigMap("a"), keeptest.ConfigMap("b"), keeptest.ConfigMap("c"))
+			children := []client.Object{
+				keeptest.ConfigMap("a"), keeptest.Retained(keeptest.ConfigMap("b")), keeptest.Retained(keeptest.ConfigMap("c")),
+			}
 
-			f.failRequest(failingRequest, errUnavailable)
-			wantUnavailable(t, f.deleteChildren(children...))
-			f.wantConfigMaps("a", "b", "c")
+			f.FailRequest(failingRequest, keeptest.ErrUnavailable)
+			keeptest.WantUnavailable(t, f.DeleteChildren(children...))
+			f.WantConfigMaps("a", "b", "c")
 
-			f.stopFailing()
-			must(t, f.deleteChildren(children...))
-			f.wantConfigMaps("b", "c")
-			f.wantNoOwners(configMap("c"))
+			f.StopFailing()
+			keeptest.Must(t, f.DeleteChildren(children...))
+			f.WantConfigMaps("b", "c")
+			f.WantNoOwners(keeptest.ConfigMap("c"))
 		})
 	}
 	t.Run("an invalid child", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		withoutName := retained(configMap(""))
-		withConflictingRules := keep.With(configMap("home"), keep.Retain, keep.Replace)
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		withoutName := keeptest.Retained(keeptest.ConfigMap(""))
+		withConflictingRules := keep.With(keeptest.ConfigMap("home"), keep.Retain, keep.Replace)
 
-		wantReason(t, f.deleteChildren(withoutName), "Refused")
-		wantReason(t, f.deleteChildren(withConflictingRules), "Refused")
+		keeptest.WantReason(t, f.DeleteChildren(withoutName), "Refused")
+		keeptest.WantReason(t, f.DeleteChildren(withConflictingRules), "Refused")
 
-		f.wantConfigMaps("home")
+		f.WantConfigMaps("home")
 	})
 }
 
 func TestRetainNeedsNoCache(t *testing.T) {
 	t.Run("the cache fails", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		f.failRequest("get ConfigMap home", errUnavailable)
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FailRequest("get ConfigMap home", keeptest.ErrUnavailable)
 
-		err := f.apply(retained(configMap("home")))
+		err := f.ApplyChildren(keeptest.Retained(keeptest.ConfigMap("home")))
 
-		wantUnavailable(t, err)
-		f.wantNoOwners(configMap("home"))
+		keeptest.WantUnavailable(t, err)
+		f.WantNoOwners(keeptest.ConfigMap("home"))
 	})
 	t.Run("the cache lacks a child that has an unknown rule", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		f.freezeEmptyCache()
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FreezeEmptyCache()
 
-		err := f.apply(keep.With(configMap("home"), keep.Retain, "typo"))
+		err := f.ApplyChildren(keep.With(keeptest.ConfigMap("home"), keep.Retain, "typo"))
 
-		wantReason(t, err, "Refused")
-		f.wantNoOwners(configMap("home"))
+		keeptest.WantReason(t, err, "Refused")
+		f.WantNoOwners(keeptest.ConfigMap("home"))
 	})
 }
 
@@ -126,30 +131,30 @@ func TestFailureToRetainIsReportedOnlyIfItMatters(t *testing.T) {
 		wantReason string
 	}{
 		"live get ConfigMap home": {&meta.NoKindMatchError{}, "ChildNotReady"},
-		"patch ConfigMap home":    {errDenied, "Refused"},
+		"patch ConfigMap home":    {keeptest.ErrDenied, "Refused"},
 	} {
 		t.Run("a stage waits after the "+request, func(t *testing.T) {
-			f := newFixture(t)
-			f.mustApply(configMap("home"))
-			f.failRequest(request, test.serverErr)
-			firstStage := []client.Object{keep.With(configMap("first"), keep.ReadyWhen("Never"))}
-			secondStage := []client.Object{retained(configMap("home"))}
+			f := keeptest.NewFixture(t)
+			f.MustApply(keeptest.ConfigMap("home"))
+			f.FailRequest(request, test.serverErr)
+			firstStage := []client.Object{keep.With(keeptest.ConfigMap("first"), keep.ReadyWhen("Never"))}
+			secondStage := []client.Object{keeptest.Retained(keeptest.ConfigMap("home"))}
 
-			err := f.set.ApplyStages(f.ctx, f, f.site, firstStage, secondStage)
+			err := f.Set.ApplyStages(f.Context, f, f.Site, firstStage, secondStage)
 
-			wantReason(t, err, test.wantReason)
+			keeptest.WantReason(t, err, test.wantReason)
 		})
 	}
 	t.Run("the apply makes up for it", func(t *testing.T) {
-		f := newFixture(t)
-		f.mustApply(configMap("home"))
-		f.failRequest("patch ConfigMap home", errUnavailable)
+		f := keeptest.NewFixture(t)
+		f.MustApply(keeptest.ConfigMap("home"))
+		f.FailRequest("patch ConfigMap home", keeptest.ErrUnavailable)
 
 		// The nil child prevents all applies, so the failed patch matters.
-		wantUnavailable(t, f.apply(nil, configMap("first"), retained(configMap("home"))))
+		keeptest.WantUnavailable(t, f.ApplyChildren(nil, keeptest.ConfigMap("first"), keeptest.Retained(keeptest.ConfigMap("home"))))
 
 		// Otherwise the apply of the child removes the owner reference.
-		f.mustApply(retained(configMap("home")))
-		f.wantNoOwners(configMap("home"))
+		f.MustApply(keeptest.Retained(keeptest.ConfigMap("home")))
+		f.WantNoOwners(keeptest.ConfigMap("home"))
 	})
 }

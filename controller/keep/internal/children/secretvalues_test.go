@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package children_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -52,14 +53,14 @@ func TestErrorAboutASecretHasNoValue(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.set.Kinds = []client.ObjectList{&corev1.SecretList{}}
+			f := keeptest.NewFixture(t)
+			f.Set.Kinds = []client.ObjectList{&corev1.SecretList{}}
 			serverErr := apierrors.NewBadRequest(tc.serverMessage)
-			f.failRequest("apply Secret login", serverErr)
+			f.FailRequest("apply Secret login", serverErr)
 
-			err := f.apply(&corev1.Secret{ObjectMeta: named("login"), StringData: maps.Clone(values)})
+			err := f.ApplyChildren(&corev1.Secret{ObjectMeta: keeptest.Named("login"), StringData: maps.Clone(values)})
 
-			wantReason(t, err, "Refused")
+			keeptest.WantReason(t, err, "Refused")
 			expect.ErrorIs(t, "Apply", err, serverErr)
 			expect.Equal(t, "message", fmt.Sprint(err), "Secret default/login: "+tc.want)
 		})

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -23,20 +24,20 @@ func TestWaitingCleanUpIsCalledAgain(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
+			c, site := keeptest.NewSite()
 			cleanUp := func() error { return keep.Waiting("Busy", "not gone yet") }
-			work := func(ctx context.Context, site *Site) (reconcile.Result, error) {
+			work := func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 				_, err := keep.Finalizer(ctx, c, site, "example.com/a", cleanUp)
 				return reconcile.Result{RequeueAfter: tc.requeueAfter}, err
 			}
 			_, err := keep.Status(t.Context(), c, site, work) // adds the finalizer
-			must(t, err)
-			must(t, c.Delete(t.Context(), site))
-			reload(t, c, site)
+			keeptest.Must(t, err)
+			keeptest.Must(t, c.Delete(t.Context(), site))
+			keeptest.Reload(t, c, site)
 
 			result, err := keep.Status(t.Context(), c, site, work)
 
-			must(t, err)
+			keeptest.Must(t, err)
 			expect.Equal(t, "RequeueAfter", result.RequeueAfter, tc.want)
 		})
 	}
@@ -46,7 +47,7 @@ func TestWaitingCleanUpIsCalledAgain(t *testing.T) {
 // The clean-ups here would fail if they were called.
 func TestSkippedCleanUpIsLogged(t *testing.T) {
 	t.Run("the provider refuses the lookup", func(t *testing.T) {
-		f := newFixture(t)
+		f := keeptest.NewFixture(t)
 		lookups := 0
 		external := keep.External[int]{
 			Condition:   "Created",
@@ -57,29 +58,27 @@ func TestSkippedCleanUpIsLogged(t *testing.T) {
 				return nil, fmt.Errorf("lookup %d", lookups)
 			},
 		}
-		remove := func(*int) error { return errTimeout }
+		remove := func(*int) error { return keeptest.ErrTimeout }
 
 		external.Retain = true
-		must(t, external.Delete(f.ctx, f, f.site, remove))
+		keeptest.Must(t, external.Delete(f.Context, f, f.Site, remove))
 		expect.Equal(t, "lookups for a retained resource", lookups, 0)
 
 		external.Retain = false
-		must(t, external.Delete(f.ctx, f, f.site, remove))
-		f.wantLogged(`"error"="lookup 1"`)
+		keeptest.Must(t, external.Delete(f.Context, f, f.Site, remove))
+		f.WantLogged(`"error"="lookup 1"`)
 	})
 	t.Run("the used object is missing, and there is no resource", func(t *testing.T) {
-		f := newFixture(t)
-		f.startDeletingSite()
-		external := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: func() (*int, error) { return nil, errTimeout }}
+		f := keeptest.NewFixture(t)
+		f.StartDeletingSite()
+		external := keep.External[int]{
+			Condition: "Created", CreateWait: time.Hour, Find: func() (*int, error) { return nil, keeptest.ErrTimeout },
+		}
 
-		_, err := external.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap("typo"), func(*int) error { return errTimeout })
+		_, err := external.FinalizerUsing(f.Context, f, f.Site, keeptest.SiteFinalizer, keeptest.ConfigMap("typo"),
+			func(*int) error { return keeptest.ErrTimeout })
 
-		must(t, err)
-		f.wantLogged(`"kind"="ConfigMap" "used"="typo"`)
+		keeptest.Must(t, err)
+		f.WantLogged(`"kind"="ConfigMap" "used"="typo"`)
 	})
-}
-
-func ExampleStateOf() {
-	fmt.Println(keep.StateOf(keep.Waiting("SecretMissing", "Secret %s does not exist", "login")))
-	// Output: Reconciling SecretMissing Secret login does not exist
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -25,10 +26,10 @@ import (
 // The original is released although the copy needs no new finalizer.
 func TestSwitchToACopy(t *testing.T) {
 	f := newSecretUserFixture(t)
-	must(t, f.reconcileUsing("a"))
-	must(t, f.Create(t.Context(), secretWithFinalizers("copy", usedByBlogFinalizer)))
+	keeptest.Must(t, f.reconcileUsing("a"))
+	keeptest.Must(t, f.Create(t.Context(), secretWithFinalizers("copy", usedByBlogFinalizer)))
 
-	must(t, f.reconcileUsing("copy"))
+	keeptest.Must(t, f.reconcileUsing("copy"))
 
 	f.wantFinalizersOn("copy")
 }
@@ -38,33 +39,33 @@ func TestUnusedCopyGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		server, _ := startReleaser(t, cache.Options{})
-		c, err := client.New(server.Config(), client.Options{Scheme: newScheme()})
-		must(t, err)
-		site := siteNamed("blog")
+		c, err := client.New(server.Config(), client.Options{Scheme: keeptest.NewScheme()})
+		keeptest.Must(t, err)
+		site := keeptest.SiteNamed("blog")
 		site.Finalizers = []string{"example.com/dns"}
-		must(t, c.Create(ctx, site))
+		keeptest.Must(t, c.Create(ctx, site))
 		existsIn := func(namespace string) bool { return server.Object("secrets", namespace, "a") != nil }
 
 		// Delete both the original and its copy in another namespace.
 		for _, namespace := range []string{"default", "copy"} {
 			secret := secretWithFinalizers("a", usedByBlogFinalizer)
 			secret.Namespace = namespace
-			must(t, c.Create(ctx, secret))
-			must(t, c.Delete(ctx, secret))
+			keeptest.Must(t, c.Create(ctx, secret))
+			keeptest.Must(t, c.Delete(ctx, secret))
 		}
 		time.Sleep(time.Minute)
 		expect.Equal(t, "original exists before a reconcile", existsIn("default"), true)
 		expect.Equal(t, "copy exists before a reconcile", existsIn("copy"), true)
 
-		_, err = keep.FinalizerUsing(ctx, c, site, "example.com/dns", secretNamed("a"), doNothing)
-		must(t, err)
+		_, err = keep.FinalizerUsing(ctx, c, site, "example.com/dns", keeptest.SecretNamed("a"), keeptest.DoNothing)
+		keeptest.Must(t, err)
 		time.Sleep(time.Minute)
 		expect.Equal(t, "original exists after a reconcile", existsIn("default"), true)
 		expect.Equal(t, "copy exists after a reconcile", existsIn("copy"), false)
 
 		// Which Secret is in use is kept in memory, and not written to the Site.
 		version := site.ResourceVersion
-		reload(t, c, site)
+		keeptest.Reload(t, c, site)
 		expect.Equal(t, "annotations of the Site", len(site.Annotations), 0)
 		expect.Equal(t, "resourceVersion of the Site", site.ResourceVersion, version)
 	})
@@ -73,18 +74,18 @@ func TestUnusedCopyGoes(t *testing.T) {
 // If a deleted Site names a missing Secret, its clean-up gets the oldest one with the finalizer.
 func TestEarlierSecretIsNotACopy(t *testing.T) {
 	var logged string
-	ctx := contextLoggingTo(t, &logged)
+	ctx := keeptest.ContextLoggingTo(t, &logged)
 	f := newSecretUserFixture(t)
 	original := secretWithToken("original")
 	original.CreationTimestamp = metav1.Unix(1e9, 0)
-	must(t, f.Create(ctx, original))
-	must(t, f.reconcileUsing("original"))
+	keeptest.Must(t, f.Create(ctx, original))
+	keeptest.Must(t, f.reconcileUsing("original"))
 	newerCopy := secretWithFinalizers("copy", usedByBlogFinalizer) // is listed before the original
 	newerCopy.CreationTimestamp = metav1.Unix(2e9, 0)
-	must(t, f.Create(ctx, newerCopy))
-	must(t, f.Delete(ctx, f.site))
+	keeptest.Must(t, f.Create(ctx, newerCopy))
+	keeptest.Must(t, f.Delete(ctx, f.site))
 
-	must(t, f.reconcileSiteUsing(ctx, f, f.site, "typo"))
+	keeptest.Must(t, f.reconcileSiteUsing(ctx, f, f.site, "typo"))
 
 	f.wantDeletionFinished()
 	f.wantCleanUpsWith("original")
@@ -97,25 +98,25 @@ func TestSecretStaysAfterASwitchWhoseAnswerWasLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		server, _ := startReleaser(t, cache.Options{})
-		c, err := client.NewWithWatch(server.Config(), client.Options{Scheme: newScheme()})
-		must(t, err)
-		f := &secretUserFixture{WithWatch: c, t: t, site: siteNamed("blog")}
-		must(t, c.Create(ctx, f.site))
-		must(t, c.Create(ctx, secretNamed("a")))
-		must(t, c.Create(ctx, secretNamed("b")))
-		must(t, f.reconcileSiteUsing(ctx, c, f.site, "a"))
+		c, err := client.NewWithWatch(server.Config(), client.Options{Scheme: keeptest.NewScheme()})
+		keeptest.Must(t, err)
+		f := &secretUserFixture{WithWatch: c, t: t, site: keeptest.SiteNamed("blog")}
+		keeptest.Must(t, c.Create(ctx, f.site))
+		keeptest.Must(t, c.Create(ctx, keeptest.SecretNamed("a")))
+		keeptest.Must(t, c.Create(ctx, keeptest.SecretNamed("b")))
+		keeptest.Must(t, f.reconcileSiteUsing(ctx, c, f.site, "a"))
 		losesResponse := interceptor.NewClient(c, interceptor.Funcs{
 			Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-				must(t, c.Patch(ctx, obj, patch, opts...))
+				keeptest.Must(t, c.Patch(ctx, obj, patch, opts...))
 				if obj.GetName() == "b" {
-					return errTimeout
+					return keeptest.ErrTimeout
 				}
 				return nil
 			},
 		})
 
-		wantError(t, f.reconcileSiteUsing(ctx, losesResponse, f.site, "b"), "timeout")
-		must(t, c.Delete(ctx, secretNamed("b")))
+		keeptest.WantError(t, f.reconcileSiteUsing(ctx, losesResponse, f.site, "b"), "timeout")
+		keeptest.Must(t, c.Delete(ctx, keeptest.SecretNamed("b")))
 		time.Sleep(time.Minute) // lets the releaser act
 
 		f.wantFinalizersOn("b")

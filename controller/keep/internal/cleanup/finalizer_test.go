@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -28,14 +29,14 @@ func TestFinalizer(t *testing.T) {
 	successfulCleanUp := func() error { return nil }
 
 	ctx := t.Context()
-	c, site := newSite()
+	c, site := keeptest.NewSite()
 	key := client.ObjectKeyFromObject(site)
-	staleSite := site.DeepCopyObject().(*Site)
+	staleSite := site.DeepCopyObject().(*keeptest.Site)
 
 	// Adding the finalizer neither runs the clean-up nor discards unsaved changes to the status.
 	site.Status.Available = 3
 	done, err := keep.Finalizer(ctx, c, site, finalizer, failingCleanUp)
-	must(t, err)
+	keeptest.Must(t, err)
 	expect.Equal(t, "done after adding the finalizer", done, false)
 	expect.Equal(t, "unsaved status.available", site.Status.Available, 3)
 
@@ -47,8 +48,8 @@ func TestFinalizer(t *testing.T) {
 	expect.Equal(t, "done after a conflict", done, true)
 
 	// Delete the object. The finalizer keeps it in a terminating state.
-	must(t, c.Delete(ctx, site))
-	must(t, c.Get(ctx, key, site))
+	keeptest.Must(t, c.Delete(ctx, site))
+	keeptest.Must(t, c.Get(ctx, key, site))
 
 	// The clean-up does not run for a finalizer that was never added.
 	done, err = keep.Finalizer(ctx, c, site, secondFinalizer, failingCleanUp)
@@ -59,12 +60,12 @@ func TestFinalizer(t *testing.T) {
 	done, err = keep.Finalizer(ctx, c, site, finalizer, failingCleanUp)
 	expect.ErrorIs(t, "Finalizer with a failing clean-up", err, errCleanUp)
 	expect.Equal(t, "done after a failed clean-up", done, true)
-	must(t, c.Get(ctx, key, site))
+	keeptest.Must(t, c.Get(ctx, key, site))
 	expect.Equal(t, "finalizers after a failed clean-up", site.Finalizers, []string{finalizer})
 
 	// A successful clean-up lets the object go. Pass a copy, so that site keeps its finalizer for
 	// the next step.
-	done, err = keep.Finalizer(ctx, c, site.DeepCopyObject().(*Site), finalizer, successfulCleanUp)
+	done, err = keep.Finalizer(ctx, c, site.DeepCopyObject().(*keeptest.Site), finalizer, successfulCleanUp)
 	expect.ErrorIs(t, "Finalizer with a successful clean-up", err, nil)
 	expect.Equal(t, "done after a successful clean-up", done, true)
 
@@ -80,22 +81,22 @@ func TestFinalizer(t *testing.T) {
 
 	// An empty finalizer name is rejected with an example of a valid one.
 	_, err = keep.Finalizer(ctx, c, site, "", successfulCleanUp)
-	wantError(t, err, "a name such as")
+	keeptest.WantError(t, err, "a name such as")
 }
 
 // A reconciler only looks at the error if done is true. If a bad argument left done false, the
 // reconciler would go on to create resources that no finalizer protects.
 func TestBadArgumentsEndTheReconcile(t *testing.T) {
 	const finalizer = "example.com/a"
-	c, site := newSite()
-	configMap := &corev1.ConfigMap{ObjectMeta: named("settings")}
+	c, site := keeptest.NewSite()
+	configMap := &corev1.ConfigMap{ObjectMeta: keeptest.Named("settings")}
 	notInScheme := &batchv1.Job{}
-	var nilSite *Site
+	var nilSite *keeptest.Site
 	cleanUp := func() error { return nil }
 
 	wantRejected := func(t *testing.T, done bool, err error) {
 		t.Helper()
-		wantError(t, err, "keep.Finalizer")
+		keeptest.WantError(t, err, "keep.Finalizer")
 		expect.Equal(t, "done", done, true)
 		expect.Equal(t, "number of finalizers added", len(site.Finalizers), 0)
 	}

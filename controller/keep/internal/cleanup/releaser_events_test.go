@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"testing"
@@ -14,6 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/cluster/recorder"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 )
@@ -21,12 +22,12 @@ import (
 // The API server rejects an event whose reportingController is not a qualified name.
 func TestReleaserOfALongKindHasAValidEventSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mgr := &sourceManager{Manager: newQuietManager(t, servertest.New(), manager.Options{Scheme: newScheme()})}
+		mgr := &sourceManager{Manager: keeptest.NewQuietManager(t, servertest.New(), manager.Options{Scheme: keeptest.NewScheme()})}
 		user := &unstructured.Unstructured{}
 		user.SetAPIVersion("databases.platform.example.com/v1")
 		user.SetKind("PostgreSQLDatabase")
 
-		must(t, keep.ReleaseAbandoned(mgr, user, &corev1.Secret{}))
+		keeptest.Must(t, keep.ReleaseAbandoned(mgr, user, &corev1.Secret{}))
 		expect.Equal(t, "problems with "+mgr.source, validation.IsQualifiedName(mgr.source), nil)
 	})
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"fmt"
@@ -19,6 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
@@ -42,14 +43,14 @@ func TestFinalizersStayAfterAFailure(t *testing.T) {
 		cleanUpErr     error
 	}{
 		{name: "reading the Secret from the server fails", failingRequest: "live get Secret credentials"},
-		{name: "the clean-up fails", cleanUpErr: errUnavailable},
+		{name: "the clean-up fails", cleanUpErr: keeptest.ErrUnavailable},
 		{name: "removing the Secret's finalizer fails", failingRequest: "patch Secret credentials"},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			f := newFixture(t)
-			secret := secretNamed("credentials")
-			f.createAsUser(secret.DeepCopy())
+			f := keeptest.NewFixture(t)
+			secret := keeptest.SecretNamed("credentials")
+			f.CreateAsUser(secret.DeepCopy())
 			cleanedUp := false
 			reconcileSite := func(cleanUpErr error) error {
 				cleanUp := func() error {
@@ -58,31 +59,31 @@ func TestFinalizersStayAfterAFailure(t *testing.T) {
 					}
 					return cleanUpErr
 				}
-				f.reload(f.site)
-				_, err := keep.FinalizerUsing(t.Context(), f, f.site, siteFinalizer, secret.DeepCopy(), cleanUp)
+				f.Reload(f.Site)
+				_, err := keep.FinalizerUsing(t.Context(), f, f.Site, keeptest.SiteFinalizer, secret.DeepCopy(), cleanUp)
 				return err
 			}
 
 			// Add the finalizers, then delete both objects.
-			must(t, reconcileSite(nil))
-			f.deleteAsUser(secret)
-			f.deleteAsUser(f.site)
+			keeptest.Must(t, reconcileSite(nil))
+			f.DeleteAsUser(secret)
+			f.DeleteAsUser(f.Site)
 
 			// A Secret that is only missing from the cache is no reason to skip the clean-up.
-			f.freezeEmptyCache()
+			f.FreezeEmptyCache()
 
 			// The first attempt fails, and the Secret still exists afterwards.
 			if tc.failingRequest != "" {
-				f.failRequest(tc.failingRequest, errUnavailable)
+				f.FailRequest(tc.failingRequest, keeptest.ErrUnavailable)
 			}
-			wantUnavailable(t, reconcileSite(tc.cleanUpErr))
-			f.wantExists(secret)
+			keeptest.WantUnavailable(t, reconcileSite(tc.cleanUpErr))
+			f.WantExists(secret)
 
 			// A retry completes the deletion.
-			f.stopFailing()
-			must(t, reconcileSite(nil))
-			f.wantGone(secret)
-			f.wantGone(f.site)
+			f.StopFailing()
+			keeptest.Must(t, reconcileSite(nil))
+			f.WantGone(secret)
+			f.WantGone(f.Site)
 			expect.Equal(t, "clean-up completed", cleanedUp, true)
 		})
 	}
@@ -91,12 +92,12 @@ func TestFinalizersStayAfterAFailure(t *testing.T) {
 // startReleaser runs a manager with a releaser for Sites and Secrets until the test ends.
 func startReleaser(t *testing.T, options cache.Options) (*servertest.Server, manager.Manager) {
 	server := servertest.New(
-		servertest.Resource{Name: "sites", Kind: siteKind},
+		servertest.Resource{Name: "sites", Kind: keeptest.SiteKind},
 		servertest.Resource{Name: "secrets", Kind: corev1.SchemeGroupVersion.WithKind("Secret")},
 	)
-	mgr := newQuietManager(t, server, manager.Options{Scheme: newScheme(), Cache: options})
-	must(t, keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
-	runUntilTestEnds(t, mgr.Start)
+	mgr := keeptest.NewQuietManager(t, server, manager.Options{Scheme: keeptest.NewScheme(), Cache: options})
+	keeptest.Must(t, keep.ReleaseAbandoned(mgr, &keeptest.Site{}, &corev1.Secret{}))
+	keeptest.RunUntilTestEnds(t, mgr.Start)
 	return server, mgr
 }
 
@@ -113,16 +114,16 @@ func TestReleaserNeedsProofThatTheUserIsGone(t *testing.T) {
 		}
 
 		// A Secret that is not being deleted is left alone, even though the Site does not exist.
-		must(t, c.Create(t.Context(), secret))
+		keeptest.Must(t, c.Create(t.Context(), secret))
 		expect.Equal(t, "finalizers before the deletion", settledFinalizers(), bothFinalizers)
 
 		// A failure to read the Site does not prove that it is gone.
-		server.Refuse("sites", errUnavailable)
-		must(t, c.Delete(t.Context(), secret))
+		server.Refuse("sites", keeptest.ErrUnavailable)
+		keeptest.Must(t, c.Delete(t.Context(), secret))
 		expect.Equal(t, "finalizers while Sites cannot be read", settledFinalizers(), bothFinalizers)
 
 		// Reads work again, and show that the Site exists.
-		must(t, c.Create(t.Context(), &Site{ObjectMeta: named("blog")}))
+		keeptest.Must(t, c.Create(t.Context(), &keeptest.Site{ObjectMeta: keeptest.Named("blog")}))
 		server.Refuse("sites", nil)
 		expect.Equal(t, "finalizers while the Site exists", settledFinalizers(), bothFinalizers)
 
@@ -145,11 +146,11 @@ func TestReleaserRefusesBadArguments(t *testing.T) {
 		user, used client.Object
 		wantErr    string
 	}{
-		{name: "nil manager", nilManager: true, user: &Site{}, used: &corev1.Secret{}, wantErr: missingArgument},
+		{name: "nil manager", nilManager: true, user: &keeptest.Site{}, used: &corev1.Secret{}, wantErr: missingArgument},
 		{name: "nil user", user: nil, used: &corev1.Secret{}, wantErr: missingArgument},
-		{name: "nil used object", user: &Site{}, used: nil, wantErr: missingArgument},
+		{name: "nil used object", user: &keeptest.Site{}, used: nil, wantErr: missingArgument},
 		{name: "unregistered user", user: notInScheme, used: &corev1.Secret{}, wantErr: unknownKind},
-		{name: "unregistered used object", user: &Site{}, used: notInScheme, wantErr: unknownKind},
+		{name: "unregistered used object", user: &keeptest.Site{}, used: notInScheme, wantErr: unknownKind},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
@@ -163,7 +164,7 @@ func TestReleaserRefusesBadArguments(t *testing.T) {
 
 				err := keep.ReleaseAbandoned(mgr, tc.user, tc.used)
 
-				wantError(t, err, tc.wantErr)
+				keeptest.WantError(t, err, tc.wantErr)
 			})
 		})
 	}
@@ -172,18 +173,18 @@ func TestReleaserRefusesBadArguments(t *testing.T) {
 // A library and the program that uses it may both ask for the releaser.
 func TestSecondReleaserIsNotAdded(t *testing.T) {
 	for _, skipsValidation := range []bool{false, true} {
-		runInBubble(t, fmt.Sprint("SkipNameValidation=", skipsValidation), func(t *testing.T) {
-			options := manager.Options{Scheme: newScheme()}
+		keeptest.RunInBubble(t, fmt.Sprint("SkipNameValidation=", skipsValidation), func(t *testing.T) {
+			options := manager.Options{Scheme: keeptest.NewScheme()}
 			options.Controller.SkipNameValidation = &skipsValidation
-			mgr := &countingManager{Manager: newQuietManager(t, servertest.New(), options)}
+			mgr := &countingManager{Manager: keeptest.NewQuietManager(t, servertest.New(), options)}
 
-			must(t, keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
-			must(t, keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
+			keeptest.Must(t, keep.ReleaseAbandoned(mgr, &keeptest.Site{}, &corev1.Secret{}))
+			keeptest.Must(t, keep.ReleaseAbandoned(mgr, &keeptest.Site{}, &corev1.Secret{}))
 			expect.Equal(t, "controllers for one pair of kinds", mgr.added, 1)
 
 			// This kind differs only in its group.
 			otherSecret := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Secret"}}
-			must(t, keep.ReleaseAbandoned(mgr, &Site{}, otherSecret))
+			keeptest.Must(t, keep.ReleaseAbandoned(mgr, &keeptest.Site{}, otherSecret))
 			expect.Equal(t, "controllers for two pairs", mgr.added, 2)
 		})
 	}
@@ -210,9 +211,9 @@ func TestReleaserReadsOnlyWhatAUserHoldsUp(t *testing.T) {
 			notDeleted := secretWithFinalizers("credentials", usedByBlogFinalizer)
 			blockedByOthers := secretWithFinalizers("unrelated", unrelatedFinalizer)
 
-			must(t, c.Create(t.Context(), notDeleted))
-			must(t, c.Create(t.Context(), blockedByOthers))
-			must(t, c.Delete(t.Context(), blockedByOthers))
+			keeptest.Must(t, c.Create(t.Context(), notDeleted))
+			keeptest.Must(t, c.Create(t.Context(), blockedByOthers))
+			keeptest.Must(t, c.Delete(t.Context(), blockedByOthers))
 			time.Sleep(time.Minute)
 
 			for _, request := range server.Requests() {
@@ -229,18 +230,18 @@ func TestReleaserReadsOnlyWhatAUserHoldsUp(t *testing.T) {
 			c := mgr.GetClient()
 			secret := secretWithFinalizers("credentials", usedByBlogFinalizer)
 			backup := secret.DeepCopy()
-			must(t, c.Create(t.Context(), secret))
-			must(t, c.Create(t.Context(), &Site{ObjectMeta: named("blog")}))
+			keeptest.Must(t, c.Create(t.Context(), secret))
+			keeptest.Must(t, c.Create(t.Context(), &keeptest.Site{ObjectMeta: keeptest.Named("blog")}))
 
 			// The Site blocks the deletion, so the releaser starts to poll every 10s.
-			must(t, c.Delete(t.Context(), secret))
+			keeptest.Must(t, c.Delete(t.Context(), secret))
 			time.Sleep(time.Second)
 
 			// Before the next poll, both objects are removed by force and only the Secret is
 			// restored.
 			server.Remove("sites", "default", "blog")
 			server.Remove("secrets", "default", "credentials")
-			must(t, c.Create(t.Context(), backup))
+			keeptest.Must(t, c.Create(t.Context(), backup))
 			time.Sleep(time.Minute)
 
 			got := server.Object("secrets", "default", "credentials").GetFinalizers()
@@ -266,12 +267,12 @@ func TestReleaserSharesTheStrippedWatch(t *testing.T) {
 		"field selector": {options: cache.Options{ByObject: byName}, wantForm: "metadata", ignoreTracked: true},
 	}
 	for name, tc := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
 			server, mgr := startReleaser(t, tc.options)
 			abandoned := secretWithFinalizers("a", usedByBlogFinalizer)
 
-			must(t, mgr.GetClient().Create(t.Context(), abandoned))
-			must(t, mgr.GetClient().Delete(t.Context(), abandoned))
+			keeptest.Must(t, mgr.GetClient().Create(t.Context(), abandoned))
+			keeptest.Must(t, mgr.GetClient().Delete(t.Context(), abandoned))
 			time.Sleep(time.Second)
 
 			expect.Equal(t, "Secret on the server", server.Object("secrets", "default", "a"), nil)
@@ -288,7 +289,7 @@ func TestReleaserSharesTheStrippedWatch(t *testing.T) {
 }
 
 func secretWithFinalizers(name string, finalizers ...string) *corev1.Secret {
-	secret := &corev1.Secret{ObjectMeta: named(name)}
+	secret := &corev1.Secret{ObjectMeta: keeptest.Named(name)}
 	secret.Finalizers = finalizers
 	return secret
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -25,14 +26,14 @@ import (
 // records the tokens that it gets, "ab" for both, and returns cleanUpErr. It also checks that the
 // reconciler would do its ordinary work exactly while the Site is not being deleted.
 func (f *secretUserFixture) reconcileWithBothSecrets(cleanUpErr error) error {
-	reload(f.t, f, f.site)
-	login, ca := secretNamed("a"), secretNamed("b")
+	keeptest.Reload(f.t, f, f.site)
+	login, ca := keeptest.SecretNamed("a"), keeptest.SecretNamed("b")
 	cleanUp := func() error {
 		f.cleanUps = append(f.cleanUps, string(login.Data["token"])+string(ca.Data["token"]))
 		return cleanUpErr
 	}
 
-	return runInStatus(f.t.Context(), f, f.site, func(ctx context.Context) error {
+	return keeptest.RunInStatus(f.t.Context(), f, f.site, func(ctx context.Context) error {
 		useLogin := func() error {
 			done, err := keep.FinalizerUsing(ctx, f, f.site, "example.com/login", login, cleanUp)
 			expect.Equal(f.t, "done", done, f.site.DeletionTimestamp != nil)
@@ -48,13 +49,13 @@ func (f *secretUserFixture) reconcileWithBothSecrets(cleanUpErr error) error {
 // Nested calls keep both Secrets until the clean-up has succeeded.
 func TestTwoSecrets(t *testing.T) {
 	f := newSecretUserFixture(t)
-	must(t, f.reconcileWithBothSecrets(nil))
-	must(t, f.Delete(t.Context(), f.site))
+	keeptest.Must(t, f.reconcileWithBothSecrets(nil))
+	keeptest.Must(t, f.Delete(t.Context(), f.site))
 
-	wantError(t, f.reconcileWithBothSecrets(errTimeout), "timeout")
+	keeptest.WantError(t, f.reconcileWithBothSecrets(keeptest.ErrTimeout), "timeout")
 	f.wantFinalizersOn("a", "b")
 
-	must(t, f.reconcileWithBothSecrets(nil))
+	keeptest.Must(t, f.reconcileWithBothSecrets(nil))
 	f.wantDeletionFinished()
 	f.wantCleanUpsWith("ab")
 }
@@ -63,87 +64,89 @@ func TestTwoSecrets(t *testing.T) {
 func TestSecondSecretIsRestored(t *testing.T) {
 	ctx := t.Context()
 	f := newSecretUserFixture(t)
-	must(t, f.reconcileWithBothSecrets(nil))
-	must(t, f.Patch(ctx, secretNamed("b"), client.RawPatch(types.MergePatchType, []byte(removeFinalizers))))
-	must(t, f.Delete(ctx, secretNamed("b")))
-	must(t, f.Delete(ctx, f.site))
+	keeptest.Must(t, f.reconcileWithBothSecrets(nil))
+	keeptest.Must(t, f.Patch(ctx, keeptest.SecretNamed("b"), client.RawPatch(types.MergePatchType, []byte(keeptest.RemoveFinalizers))))
+	keeptest.Must(t, f.Delete(ctx, keeptest.SecretNamed("b")))
+	keeptest.Must(t, f.Delete(ctx, f.site))
 	wantSecretMissing(t, f.reconcileWithBothSecrets(nil), "Stalled")
 
-	must(t, f.Create(ctx, secretWithToken("b")))
-	must(t, f.reconcileWithBothSecrets(nil))
+	keeptest.Must(t, f.Create(ctx, secretWithToken("b")))
+	keeptest.Must(t, f.reconcileWithBothSecrets(nil))
 
 	f.wantDeletionFinished()
 	f.wantCleanUpsWith("ab")
 }
 
-// syncWithTwoSecrets manages a mailbox with the calls of ExampleFinalizerUsing_twoSecrets.
-func (m *mailOperator) syncWithTwoSecrets(ctx context.Context) error {
-	login, ca := secretNamed("token"), secretNamed("ca")
-	e, place := m.external(login)
-	find := e.Find
-	e.Find = func() (*mailbox, error) {
-		expect.Equal(m.t, "content of ca", string(ca.Data["token"]), "ca")
-		return find()
-	}
-	cleanUp := func() error {
-		return e.Delete(ctx, m.fixture, m.site, func(*mailbox) error {
-			delete(m.host.mailboxes, place())
-			return nil
-		})
-	}
+// syncWithTwoSecrets returns a reconciler that manages a mailbox with the calls of ExampleFinalizerUsing_twoSecrets.
+func syncWithTwoSecrets(m *keeptest.MailOperator) func(context.Context) error {
+	return func(ctx context.Context) error {
+		login, ca := keeptest.SecretNamed("token"), keeptest.SecretNamed("ca")
+		e, place := m.External(login)
+		find := e.Find
+		e.Find = func() (*keeptest.Mailbox, error) {
+			expect.Equal(m.T, "content of ca", string(ca.Data["token"]), "ca")
+			return find()
+		}
+		cleanUp := func() error {
+			return e.Delete(ctx, m.Fixture, m.Site, func(*keeptest.Mailbox) error {
+				delete(m.Host.Mailboxes, place())
+				return nil
+			})
+		}
 
-	useLogin := func() (bool, error) {
-		return keep.FinalizerUsing(ctx, m.fixture, m.site, mailboxFinalizer, login, cleanUp)
+		useLogin := func() (bool, error) {
+			return keep.FinalizerUsing(ctx, m.Fixture, m.Site, keeptest.MailboxFinalizer, login, cleanUp)
+		}
+		inner := func() error { return keeptest.OnlyError(useLogin()) }
+		if _, err := keep.FinalizerUsing(ctx, m.Fixture, m.Site, "example.com/ca", ca, inner); err != nil {
+			return err
+		}
+		if done, err := useLogin(); done {
+			return err
+		}
+		return keeptest.OnlyError(e.Ensure(ctx, m.Fixture, m.Site, func() error {
+			m.Host.Mailboxes[place()] = &keeptest.Mailbox{}
+			return nil
+		}))
 	}
-	inner := func() error { return onlyError(useLogin()) }
-	if _, err := keep.FinalizerUsing(ctx, m.fixture, m.site, "example.com/ca", ca, inner); err != nil {
-		return err
-	}
-	if done, err := useLogin(); done {
-		return err
-	}
-	return onlyError(e.Ensure(ctx, m.fixture, m.site, func() error {
-		m.host.mailboxes[place()] = &mailbox{}
-		return nil
-	}))
 }
 
 // Whichever of two Secrets is missing, the deletion waits, and each way out ends it.
 func TestResourceWaitsForBothSecrets(t *testing.T) {
 	for _, missing := range []string{"ca", "token"} {
 		for wayOut, wantLeft := range map[string]int{"restore": 0, "give up": 1} {
-			runInBubble(t, missing+", "+wayOut, func(t *testing.T) {
-				m := newMailOperator(t, nil)
-				m.plain = true
-				m.createAsUser(secretWithToken("ca"))
-				reconcile := func() error { return m.reconcileWith(m.syncWithTwoSecrets) }
-				must(t, reconcile())
-				backup := secretNamed(missing)
-				m.reload(backup)
+			keeptest.RunInBubble(t, missing+", "+wayOut, func(t *testing.T) {
+				m := keeptest.NewMailOperator(t, nil)
+				m.Plain = true
+				m.CreateAsUser(secretWithToken("ca"))
+				reconcile := func() error { return m.ReconcileWith(syncWithTwoSecrets(m)) }
+				keeptest.Must(t, reconcile())
+				backup := keeptest.SecretNamed(missing)
+				m.Reload(backup)
 
-				m.forceOut(secretNamed(missing))
-				m.startDeletingSite()
-				wantError(t, reconcile(), `Secret "`+missing+`" does not exist`)
+				m.ForceOut(keeptest.SecretNamed(missing))
+				m.StartDeletingSite()
+				keeptest.WantError(t, reconcile(), `Secret "`+missing+`" does not exist`)
 				if wayOut == "give up" {
 					// Each finalizer needs its own command, and nothing runs in between.
 					for range 2 {
-						m.runCommandIn(readyCondition(m.site).Message)
+						m.RunCommandIn(keeptest.ReadyCondition(m.Site).Message)
 						if reconcile() == nil {
 							break
 						}
 					}
 				} else {
-					m.createAsUser(&corev1.Secret{ObjectMeta: named(missing), Data: backup.Data})
+					m.CreateAsUser(&corev1.Secret{ObjectMeta: keeptest.Named(missing), Data: backup.Data})
 				}
 
-				must(t, reconcile())
-				m.wantGone(clone(m.site))
-				expect.Equal(t, "mailboxes left", len(m.host.mailboxes), wantLeft)
+				keeptest.Must(t, reconcile())
+				m.WantGone(keeptest.Clone(m.Site))
+				expect.Equal(t, "mailboxes left", len(m.Host.Mailboxes), wantLeft)
 				if wayOut == "give up" {
 					return // ReleaseAbandoned frees the other Secret
 				}
 				var secrets corev1.SecretList
-				must(t, m.Client.List(t.Context(), &secrets))
+				keeptest.Must(t, m.Client.List(t.Context(), &secrets))
 				for _, secret := range secrets.Items {
 					expect.Equal(t, "finalizers of "+secret.Name, len(secret.Finalizers), 0)
 				}
@@ -156,23 +159,23 @@ func TestResourceWaitsForBothSecrets(t *testing.T) {
 // finalizer. Its clean-up must still not run with an empty Secret.
 func TestSecondSecretNeverExisted(t *testing.T) {
 	for wayOut, wantLeft := range map[string]int{"create": 0, "give up": 1} {
-		runInBubble(t, wayOut, func(t *testing.T) {
-			m := newMailOperator(t, nil)
-			m.plain = true
-			m.wantReason("Reconciled")
-			must(t, m.reconcileWith(m.syncWithTwoSecrets))
-			m.startDeletingSite()
+		keeptest.RunInBubble(t, wayOut, func(t *testing.T) {
+			m := keeptest.NewMailOperator(t, nil)
+			m.Plain = true
+			m.WantReason("Reconciled")
+			keeptest.Must(t, m.ReconcileWith(syncWithTwoSecrets(m)))
+			m.StartDeletingSite()
 
-			wantError(t, m.reconcileWith(m.syncWithTwoSecrets), `Secret "ca" does not exist`)
+			keeptest.WantError(t, m.ReconcileWith(syncWithTwoSecrets(m)), `Secret "ca" does not exist`)
 			if wayOut == "give up" {
-				m.runCommandIn(readyCondition(m.site).Message)
+				m.RunCommandIn(keeptest.ReadyCondition(m.Site).Message)
 			} else {
-				m.createAsUser(secretWithToken("ca"))
+				m.CreateAsUser(secretWithToken("ca"))
 			}
 
-			must(t, m.reconcileWith(m.syncWithTwoSecrets))
-			m.wantGone(clone(m.site))
-			expect.Equal(t, "mailboxes left", len(m.host.mailboxes), wantLeft)
+			keeptest.Must(t, m.ReconcileWith(syncWithTwoSecrets(m)))
+			m.WantGone(keeptest.Clone(m.Site))
+			expect.Equal(t, "mailboxes left", len(m.Host.Mailboxes), wantLeft)
 		})
 	}
 }
@@ -181,12 +184,12 @@ func TestSecondSecretNeverExisted(t *testing.T) {
 func TestTwoSecretsWithOneFinalizerName(t *testing.T) {
 	f := newSecretUserFixture(t)
 	for range 2 {
-		err := runInStatus(t.Context(), f, f.site, func(ctx context.Context) error {
-			must(t, f.reconcileSiteUsing(ctx, f, f.site, "a"))
+		err := keeptest.RunInStatus(t.Context(), f, f.site, func(ctx context.Context) error {
+			keeptest.Must(t, f.reconcileSiteUsing(ctx, f, f.site, "a"))
 			return f.reconcileSiteUsing(ctx, f, f.site, "b")
 		})
 
-		wantError(t, err, "its own finalizer name")
+		keeptest.WantError(t, err, "its own finalizer name")
 		f.wantFinalizersOn("a")
 	}
 }
@@ -197,8 +200,8 @@ func TestFailedReadOfASecondSecretIsReported(t *testing.T) {
 	ctx := t.Context()
 	f := newSecretUserFixture(t)
 	f.site.Finalizers = []string{"example.com/login"} // not the finalizer of the call below
-	must(t, f.Update(ctx, f.site))
-	must(t, f.Delete(ctx, f.site))
+	keeptest.Must(t, f.Update(ctx, f.site))
+	keeptest.Must(t, f.Delete(ctx, f.site))
 	reconcileWithFailingGet := func(getErr error) error {
 		failing := interceptor.NewClient(f.WithWatch, interceptor.Funcs{
 			Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
@@ -209,7 +212,7 @@ func TestFailedReadOfASecondSecretIsReported(t *testing.T) {
 	}
 	forbiddenErr := apierrors.NewForbidden(corev1.Resource("secrets"), "b", errors.New("the role is gone"))
 
-	expect.ErrorIs(t, "after a timeout", reconcileWithFailingGet(errTimeout), errTimeout)
+	expect.ErrorIs(t, "after a timeout", reconcileWithFailingGet(keeptest.ErrTimeout), keeptest.ErrTimeout)
 	expect.ErrorIs(t, "after Forbidden", reconcileWithFailingGet(forbiddenErr), nil)
 }
 
@@ -222,14 +225,14 @@ func TestEarlyReturnIsExplained(t *testing.T) {
 			f.cleanUps = append(f.cleanUps, name)
 			return nil
 		})
-		must(t, err)
+		keeptest.Must(t, err)
 		expect.Equal(t, "done for "+name, done, f.site.DeletionTimestamp != nil)
 		return done
 	}
 	returnsEarly := true
 	reconcileSite := func() error {
-		reload(t, f, f.site)
-		return runInStatus(t.Context(), f, f.site, func(ctx context.Context) error {
+		keeptest.Reload(t, f, f.site)
+		return keeptest.RunInStatus(t.Context(), f, f.site, func(ctx context.Context) error {
 			if done := finalize(ctx, "a"); done && returnsEarly {
 				return nil
 			}
@@ -237,18 +240,18 @@ func TestEarlyReturnIsExplained(t *testing.T) {
 			return nil
 		})
 	}
-	must(t, reconcileSite())
-	must(t, f.Delete(t.Context(), f.site))
+	keeptest.Must(t, reconcileSite())
+	keeptest.Must(t, f.Delete(t.Context(), f.site))
 
 	for range 2 { // with the first finalizer, and after its removal
-		must(t, reconcileSite())
-		message := readyCondition(f.site).Message
+		keeptest.Must(t, reconcileSite())
+		message := keeptest.ReadyCondition(f.site).Message
 		expect.Contains(t, "message", message, "if example.com/b belongs to this reconciler")
 		expect.Contains(t, "message", message, "make each call")
 	}
 
 	returnsEarly = false
-	must(t, reconcileSite())
+	keeptest.Must(t, reconcileSite())
 	f.wantDeletionFinished()
 	f.wantCleanUpsWith("a", "b")
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -22,21 +23,21 @@ import (
 type secretUserFixture struct {
 	client.WithWatch
 	t        *testing.T
-	site     *Site
+	site     *keeptest.Site
 	cleanUps []string // what each clean-up has recorded, usually the token of its Secret
 }
 
 // newSecretUserFixture stores the Site and the Secrets "a" and "b" in a fake client.
 func newSecretUserFixture(t *testing.T) *secretUserFixture {
-	c, site := newSite()
-	must(t, c.Create(t.Context(), secretWithToken("a")))
-	must(t, c.Create(t.Context(), secretWithToken("b")))
+	c, site := keeptest.NewSite()
+	keeptest.Must(t, c.Create(t.Context(), secretWithToken("a")))
+	keeptest.Must(t, c.Create(t.Context(), secretWithToken("b")))
 	return &secretUserFixture{WithWatch: c, t: t, site: site}
 }
 
 // secretWithToken returns a Secret whose token equals its name.
 func secretWithToken(name string) *corev1.Secret {
-	return &corev1.Secret{ObjectMeta: named(name), Data: map[string][]byte{"token": []byte(name)}}
+	return &corev1.Secret{ObjectMeta: keeptest.Named(name), Data: map[string][]byte{"token": []byte(name)}}
 }
 
 // reconcileUsing reloads the fixture's Site, and calls FinalizerUsing with the named Secret.
@@ -45,11 +46,11 @@ func (f *secretUserFixture) reconcileUsing(secretName string) error {
 }
 
 // reconcileSiteUsing is reconcileUsing for any context, client and Site.
-func (f *secretUserFixture) reconcileSiteUsing(ctx context.Context, c client.Client, site *Site, secretName string) error {
+func (f *secretUserFixture) reconcileSiteUsing(ctx context.Context, c client.Client, site *keeptest.Site, secretName string) error {
 	if err := f.Get(ctx, client.ObjectKeyFromObject(site), site); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	secret := secretNamed(secretName)
+	secret := keeptest.SecretNamed(secretName)
 
 	done, err := keep.FinalizerUsing(ctx, c, site, "example.com/dns", secret, func() error {
 		f.cleanUps = append(f.cleanUps, string(secret.Data["token"]))
@@ -66,7 +67,7 @@ func (f *secretUserFixture) reconcileSiteUsing(ctx context.Context, c client.Cli
 func (f *secretUserFixture) wantFinalizersOn(want ...string) {
 	f.t.Helper()
 	var secrets corev1.SecretList
-	must(f.t, f.List(f.t.Context(), &secrets))
+	keeptest.Must(f.t, f.List(f.t.Context(), &secrets))
 	var got []string
 	for _, secret := range secrets.Items {
 		for _, finalizer := range secret.Finalizers {
@@ -81,7 +82,7 @@ func (f *secretUserFixture) wantFinalizersOn(want ...string) {
 func (f *secretUserFixture) wantDeletionFinished() {
 	f.t.Helper()
 	f.wantFinalizersOn()
-	err := f.Get(f.t.Context(), client.ObjectKeyFromObject(f.site), &Site{})
+	err := f.Get(f.t.Context(), client.ObjectKeyFromObject(f.site), &keeptest.Site{})
 	if !apierrors.IsNotFound(err) {
 		f.t.Errorf("get the Site: got error %v, want NotFound", err)
 	}

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -19,13 +20,13 @@ func TestLostSecretSkipsNoCleanUp(t *testing.T) {
 	for wayOut, want := range map[string][]string{"restore": {"a"}, "give up": nil} {
 		t.Run(wayOut, func(t *testing.T) {
 			f := newSecretUserFixture(t)
-			must(t, f.reconcileUsing("a"))
-			must(t, client.AddFinalizer(t.Context(), f, nil, f.site, unrelatedFinalizer))
-			secret := secretNamed("a")
-			reload(t, f, secret)
-			must(t, client.RemoveFinalizer(t.Context(), f, nil, secret, usedByBlogFinalizer))
-			must(t, f.Delete(t.Context(), secret))
-			must(t, f.Delete(t.Context(), f.site))
+			keeptest.Must(t, f.reconcileUsing("a"))
+			keeptest.Must(t, client.AddFinalizer(t.Context(), f, nil, f.site, unrelatedFinalizer))
+			secret := keeptest.SecretNamed("a")
+			keeptest.Reload(t, f, secret)
+			keeptest.Must(t, client.RemoveFinalizer(t.Context(), f, nil, secret, usedByBlogFinalizer))
+			keeptest.Must(t, f.Delete(t.Context(), secret))
+			keeptest.Must(t, f.Delete(t.Context(), f.site))
 
 			err := f.reconcileUsing("a")
 			if wantSecretMissing(t, err, "Stalled"); err == nil {
@@ -33,11 +34,11 @@ func TestLostSecretSkipsNoCleanUp(t *testing.T) {
 			}
 
 			if wayOut == "restore" {
-				must(t, f.Create(t.Context(), secretWithToken("a")))
+				keeptest.Must(t, f.Create(t.Context(), secretWithToken("a")))
 			} else {
-				runLastCommand(t, f, f.site, err.Error())
+				keeptest.RunLastCommand(t, f, f.site, err.Error())
 			}
-			must(t, f.reconcileUsing("a"))
+			keeptest.Must(t, f.reconcileUsing("a"))
 			expect.Equal(t, "finalizers of the Site", f.site.Finalizers, []string{unrelatedFinalizer})
 			f.wantCleanUpsWith(want...)
 		})
@@ -46,56 +47,56 @@ func TestLostSecretSkipsNoCleanUp(t *testing.T) {
 
 // A new object gets no finalizer without its Secret, but one that has merely lost it gets it back.
 func TestReplacedUserGetsItsFinalizerWithoutTheSecret(t *testing.T) {
-	runInBubble(t, "kubectl replace", func(t *testing.T) {
-		m := newMailOperator(t, nil)
-		m.plain = true
-		m.wantReason("Reconciled")
-		m.forceOut(secretNamed("token"))
-		m.patchAsUser(m.site, removeFinalizers)
+	keeptest.RunInBubble(t, "kubectl replace", func(t *testing.T) {
+		m := keeptest.NewMailOperator(t, nil)
+		m.Plain = true
+		m.WantReason("Reconciled")
+		m.ForceOut(keeptest.SecretNamed("token"))
+		m.PatchAsUser(m.Site, keeptest.RemoveFinalizers)
 
-		m.wantReason("SecretMissing")
-		expect.Equal(t, "finalizers", m.site.Finalizers, []string{mailboxFinalizer})
+		m.WantReason("SecretMissing")
+		expect.Equal(t, "finalizers", m.Site.Finalizers, []string{keeptest.MailboxFinalizer})
 	})
 }
 
 func TestRetainEndsAfterTheSecretIsLost(t *testing.T) {
-	runWithAndWithoutPlace(t, func(_ *testing.T, m *mailOperator) {
-		m.retain = true
-		m.wantReason("Reconciled")
-		m.forceOut(secretNamed("token"))
-		m.retain = false
-		m.startDeletingSite()
+	keeptest.RunWithAndWithoutPlace(t, func(_ *testing.T, m *keeptest.MailOperator) {
+		m.Retain = true
+		m.WantReason("Reconciled")
+		m.ForceOut(keeptest.SecretNamed("token"))
+		m.Retain = false
+		m.StartDeletingSite()
 
-		m.wantReason("SecretMissing")
-		m.createSecret()
-		m.wantDeletionEnds(0)
+		m.WantReason("SecretMissing")
+		m.CreateSecret()
+		m.WantDeletionEnds(0)
 	})
 }
 
 // twoCleanUps reconciles a Site with two independent finalizers, which use the Secrets "a" and "b".
 type twoCleanUps struct {
-	*fixture
+	*keeptest.Fixture
 	secondErr error
 	finished  []string // the token of each clean-up that has succeeded
 }
 
 // newTwoCleanUps returns a Site that has both finalizers, and is being deleted.
 func newTwoCleanUps(t *testing.T) *twoCleanUps {
-	f := &twoCleanUps{fixture: newFixture(t)}
-	f.patchAsUser(f.site, removeFinalizers)
-	f.createAsUser(secretWithToken("a"))
-	f.createAsUser(secretWithToken("b"))
-	must(t, f.reconcile())
-	f.startDeletingSite()
+	f := &twoCleanUps{Fixture: keeptest.NewFixture(t)}
+	f.PatchAsUser(f.Site, keeptest.RemoveFinalizers)
+	f.CreateAsUser(secretWithToken("a"))
+	f.CreateAsUser(secretWithToken("b"))
+	keeptest.Must(t, f.reconcile())
+	f.StartDeletingSite()
 	return f
 }
 
 func (f *twoCleanUps) reconcile() error {
-	f.reload(f.site)
-	return f.runInStatus(func(ctx context.Context) error {
+	f.Reload(f.Site)
+	return f.RunInStatus(func(ctx context.Context) error {
 		use := func(name string, result error) error {
-			secret := secretNamed(name)
-			return onlyError(keep.FinalizerUsing(ctx, f.fixture, f.site, "example.com/"+name, secret, func() error {
+			secret := keeptest.SecretNamed(name)
+			return keeptest.OnlyError(keep.FinalizerUsing(ctx, f.Fixture, f.Site, "example.com/"+name, secret, func() error {
 				if result == nil {
 					f.finished = append(f.finished, string(secret.Data["token"]))
 				}
@@ -114,21 +115,21 @@ func TestLaterCleanUpDoesNotWaitForAReleasedSecret(t *testing.T) {
 	for _, annotations := range []string{"stored", "denied", "overwritten"} {
 		t.Run("annotations are "+annotations, func(t *testing.T) {
 			f := newTwoCleanUps(t)
-			f.deleteAsUser(secretNamed("a"))
+			f.DeleteAsUser(keeptest.SecretNamed("a"))
 			if annotations == "denied" {
-				f.denyAnnotations()
+				f.DenyAnnotations()
 			}
-			f.secondErr = errTimeout
-			wantError(t, f.reconcile(), "timeout")
-			f.wantGone(secretNamed("a"))
+			f.secondErr = keeptest.ErrTimeout
+			keeptest.WantError(t, f.reconcile(), "timeout")
+			f.WantGone(keeptest.SecretNamed("a"))
 			if annotations == "overwritten" {
-				f.patchAsUser(f.site, removeAnnotations)
+				f.PatchAsUser(f.Site, keeptest.RemoveAnnotations)
 			}
 
 			f.secondErr = nil
-			must(t, f.reconcile())
+			keeptest.Must(t, f.reconcile())
 
-			f.wantGone(f.site)
+			f.WantGone(f.Site)
 			expect.Equal(t, "clean-ups", f.finished, []string{"a", "b"})
 		})
 	}
@@ -138,16 +139,16 @@ func TestLaterCleanUpDoesNotWaitForAReleasedSecret(t *testing.T) {
 // clean-up waits, but can still be made to run.
 func TestIndependentCleanUpRunsOnRequest(t *testing.T) {
 	f := newTwoCleanUps(t)
-	f.patchAsUser(secretNamed("a"), removeFinalizers)
-	f.deleteAsUser(secretNamed("a"))
+	f.PatchAsUser(keeptest.SecretNamed("a"), keeptest.RemoveFinalizers)
+	f.DeleteAsUser(keeptest.SecretNamed("a"))
 	wantSecretMissing(t, f.reconcile(), "Stalled")
-	runLastCommand(t, f.Client, f.site, readyCondition(f.site).Message)
+	keeptest.RunLastCommand(t, f.Client, f.Site, keeptest.ReadyCondition(f.Site).Message)
 
 	wantSecretMissing(t, f.reconcile(), "Stalled")
-	upToFirstCommand, _, _ := strings.Cut(readyCondition(f.site).Message, "; or leave behind")
-	runLastCommand(t, f.Client, f.site, upToFirstCommand)
+	upToFirstCommand, _, _ := strings.Cut(keeptest.ReadyCondition(f.Site).Message, "; or leave behind")
+	keeptest.RunLastCommand(t, f.Client, f.Site, upToFirstCommand)
 
-	must(t, f.reconcile())
-	f.wantGone(f.site)
+	keeptest.Must(t, f.reconcile())
+	f.WantGone(f.Site)
 	expect.Equal(t, "clean-ups", f.finished, []string{"b"})
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -21,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -38,48 +39,49 @@ type shareFixture struct {
 
 func newShareFixture(t *testing.T) *shareFixture {
 	server, _ := startReleaser(t, cache.Options{})
-	c, err := client.NewWithWatch(server.Config(), client.Options{Scheme: newScheme()})
-	must(t, err)
+	c, err := client.NewWithWatch(server.Config(), client.Options{Scheme: keeptest.NewScheme()})
+	keeptest.Must(t, err)
 	f := &shareFixture{WithWatch: c, t: t, server: server, prefix: strings.ToLower(rand.Text()) + "-"}
-	must(t, c.Create(t.Context(), secretNamed(f.prefix+"a")))
-	must(t, c.Create(t.Context(), secretNamed(f.prefix+"b")))
+	keeptest.Must(t, c.Create(t.Context(), keeptest.SecretNamed(f.prefix+"a")))
+	keeptest.Must(t, c.Create(t.Context(), keeptest.SecretNamed(f.prefix+"b")))
 	return f
 }
 
-// reconcileWith calls FinalizerUsing for the stored version of site. It is safe for concurrent use.
-func (f *shareFixture) reconcileWith(c client.Client, site *Site, secret string) error {
-	site = clone(site)
+// ReconcileWith calls FinalizerUsing for the stored version of site. It is safe for concurrent use.
+func (f *shareFixture) reconcileWith(c client.Client, site *keeptest.Site, secret string) error {
+	site = keeptest.Clone(site)
 	if err := f.Get(f.t.Context(), client.ObjectKeyFromObject(site), site); err != nil {
 		return err
 	}
-	return onlyError(keep.FinalizerUsing(f.t.Context(), c, site, "example.com/dns", secretNamed(f.prefix+secret), doNothing))
+	used := keeptest.SecretNamed(f.prefix + secret)
+	return keeptest.OnlyError(keep.FinalizerUsing(f.t.Context(), c, site, "example.com/dns", used, keeptest.DoNothing))
 }
 
 // create stores a Site that this process has never reconciled.
-func (f *shareFixture) create(name string, finalizers ...string) *Site {
-	site := siteNamed(f.prefix + name)
+func (f *shareFixture) create(name string, finalizers ...string) *keeptest.Site {
+	site := keeptest.SiteNamed(f.prefix + name)
 	site.Finalizers = finalizers
-	must(f.t, f.Create(f.t.Context(), site))
+	keeptest.Must(f.t, f.Create(f.t.Context(), site))
 	return site
 }
 
-func (f *shareFixture) arrive(name string) *Site {
+func (f *shareFixture) arrive(name string) *keeptest.Site {
 	f.t.Helper()
 	site := f.create(name)
-	must(f.t, f.reconcileWith(f, site, "a"))
+	keeptest.Must(f.t, f.reconcileWith(f, site, "a"))
 	return site
 }
 
-func (f *shareFixture) leave(site *Site) {
+func (f *shareFixture) leave(site *keeptest.Site) {
 	f.t.Helper()
-	must(f.t, f.Delete(f.t.Context(), site))
-	must(f.t, f.reconcileWith(f, site, "a"))
+	keeptest.Must(f.t, f.Delete(f.t.Context(), site))
+	keeptest.Must(f.t, f.reconcileWith(f, site, "a"))
 }
 
 // sharers returns count Sites that rely on the shared finalizer of Secret a, which has no other.
-func (f *shareFixture) sharers(count int) []*Site {
+func (f *shareFixture) sharers(count int) []*keeptest.Site {
 	f.t.Helper()
-	var sites []*Site
+	var sites []*keeptest.Site
 	for i := range 5 + count {
 		sites = append(sites, f.arrive(fmt.Sprint(i)))
 	}
@@ -119,7 +121,7 @@ func (f *shareFixture) withSlowLists() client.Client {
 // holdFromEarlierProcess puts the shared finalizer on Secret a.
 func (f *shareFixture) holdFromEarlierProcess() {
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"finalizers":[%q]}}`, sharedFinalizer))
-	must(f.t, f.Patch(f.t.Context(), secretNamed(f.prefix+"a"), patch))
+	keeptest.Must(f.t, f.Patch(f.t.Context(), keeptest.SecretNamed(f.prefix+"a"), patch))
 }
 
 func TestFurtherUsersNeitherWriteNorList(t *testing.T) {
@@ -143,12 +145,12 @@ func TestFurtherUsersNeitherWriteNorList(t *testing.T) {
 
 func TestTwoUsersLeaveAtOnce(t *testing.T) {
 	for _, secret := range []string{"a", "b"} { // with b, they switch instead of being deleted
-		runInBubble(t, secret, func(t *testing.T) {
+		keeptest.RunInBubble(t, secret, func(t *testing.T) {
 			f := newShareFixture(t)
 			var running sync.WaitGroup
 			for _, site := range f.sharers(2) {
 				if secret == "a" {
-					must(t, f.Delete(t.Context(), site))
+					keeptest.Must(t, f.Delete(t.Context(), site))
 				}
 				running.Go(func() {
 					expect.ErrorIs(t, "reconcile", f.reconcileWith(f.withSlowLists(), site, secret), nil)
@@ -167,7 +169,7 @@ func TestUserArrivesWhileTheLastOneLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t)
 		leaving := f.sharers(1)[0]
-		must(t, f.Delete(t.Context(), leaving))
+		keeptest.Must(t, f.Delete(t.Context(), leaving))
 		var running sync.WaitGroup
 		running.Go(func() { expect.ErrorIs(t, "leaving", f.reconcileWith(f.withSlowLists(), leaving, "a"), nil) })
 		synctest.Wait()
@@ -184,11 +186,11 @@ func TestReplacedUserKeepsATerminatingSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t)
 		site := f.sharers(1)[0]
-		must(t, f.Delete(t.Context(), secretNamed(f.prefix+"a")))
-		must(t, f.Patch(t.Context(), site, client.RawPatch(types.MergePatchType, []byte(removeFinalizers))))
+		keeptest.Must(t, f.Delete(t.Context(), keeptest.SecretNamed(f.prefix+"a")))
+		keeptest.Must(t, f.Patch(t.Context(), site, client.RawPatch(types.MergePatchType, []byte(keeptest.RemoveFinalizers))))
 		time.Sleep(time.Minute)
 
-		must(t, f.reconcileWith(f, site, "a"))
+		keeptest.Must(t, f.reconcileWith(f, site, "a"))
 		wantSecretMissing(t, f.reconcileWith(f, f.create("newcomer"), "a"), "Reconciling")
 		f.wantHeld(true)
 
@@ -200,7 +202,7 @@ func TestReplacedUserKeepsATerminatingSecret(t *testing.T) {
 // After a restart, any user may rely on the shared finalizer until a reconcile shows otherwise.
 func TestUnknownUsersKeepTheSharedFinalizer(t *testing.T) {
 	for _, isTerminating := range []bool{false, true} {
-		runInBubble(t, fmt.Sprint("terminating=", isTerminating), func(t *testing.T) {
+		keeptest.RunInBubble(t, fmt.Sprint("terminating=", isTerminating), func(t *testing.T) {
 			f := newShareFixture(t)
 			for i := range 30 { // more than one page of Sites that hold nothing
 				f.create(fmt.Sprint(i))
@@ -209,16 +211,16 @@ func TestUnknownUsersKeepTheSharedFinalizer(t *testing.T) {
 			misspelt := f.create("misspelt", "example.com/dns")
 			f.holdFromEarlierProcess()
 			if isTerminating {
-				must(t, f.Delete(t.Context(), secretNamed(f.prefix+"a")))
+				keeptest.Must(t, f.Delete(t.Context(), keeptest.SecretNamed(f.prefix+"a")))
 			}
 
-			must(t, f.reconcileWith(f, sharer, "a"))
+			keeptest.Must(t, f.reconcileWith(f, sharer, "a"))
 			wantSecretMissing(t, f.reconcileWith(f, misspelt, "typo"), "Reconciling")
 			f.leave(sharer)
 			time.Sleep(5 * time.Minute)
 			f.wantHeld(true)
 
-			must(t, f.reconcileWith(f, paused, "b"))
+			keeptest.Must(t, f.reconcileWith(f, paused, "b"))
 			f.wantHeld(false)
 		})
 	}
@@ -229,7 +231,7 @@ func TestReleaserFreesALiveSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t)
 		site := f.create("switched", "example.com/dns")
-		must(t, f.reconcileWith(f, site, "b"))
+		keeptest.Must(t, f.reconcileWith(f, site, "b"))
 
 		f.holdFromEarlierProcess()
 		time.Sleep(time.Second)
@@ -242,7 +244,7 @@ func TestReleaserNoticesThatASharerHasVanished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t)
 		site := f.sharers(1)[0]
-		must(t, f.Delete(t.Context(), secretNamed(f.prefix+"a")))
+		keeptest.Must(t, f.Delete(t.Context(), keeptest.SecretNamed(f.prefix+"a")))
 		time.Sleep(time.Minute)
 		f.wantHeld(true)
 
@@ -259,10 +261,10 @@ func TestSharerFallsBackOnlyToItsOwnSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t)
 		var used []string
-		for _, site := range slices.Concat([]*Site{f.create("stranger", "example.com/dns")}, f.sharers(1)) {
-			must(t, f.Delete(t.Context(), site))
-			reload(t, f, site)
-			secret := secretNamed("typo")
+		for _, site := range slices.Concat([]*keeptest.Site{f.create("stranger", "example.com/dns")}, f.sharers(1)) {
+			keeptest.Must(t, f.Delete(t.Context(), site))
+			keeptest.Reload(t, f, site)
+			secret := keeptest.SecretNamed("typo")
 			_, err := keep.FinalizerUsing(t.Context(), f, site, "example.com/dns", secret, func() error {
 				used = append(used, site.Name+" "+secret.Name)
 				return nil

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package cleanup_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -24,7 +25,7 @@ func wantSecretMissing(t *testing.T, err error, wantCondition string) {
 	t.Helper()
 	condition, _, _ := keep.StateOf(err)
 	expect.Equal(t, fmt.Sprint("condition for ", err), condition, wantCondition)
-	wantReason(t, err, "SecretMissing")
+	keeptest.WantReason(t, err, "SecretMissing")
 }
 
 // A Site whose Secret has never existed can be deleted, without a clean-up.
@@ -39,8 +40,8 @@ func TestUsedObjectNeverExists(t *testing.T) {
 			f := newSecretUserFixture(t)
 			wantSecretMissing(t, f.reconcileUsing(tc.secret), tc.wantCondition)
 
-			must(t, f.Delete(t.Context(), f.site))
-			must(t, f.reconcileUsing(tc.secret))
+			keeptest.Must(t, f.Delete(t.Context(), f.site))
+			keeptest.Must(t, f.reconcileUsing(tc.secret))
 
 			f.wantDeletionFinished()
 			expect.Equal(t, "clean-ups", f.cleanUps, nil)
@@ -51,18 +52,18 @@ func TestUsedObjectNeverExists(t *testing.T) {
 // The finalizer moves when the Site switches to another Secret, but only if that Secret exists.
 func TestAnotherObjectIsUsed(t *testing.T) {
 	f := newSecretUserFixture(t)
-	must(t, f.reconcileUsing("a"))
+	keeptest.Must(t, f.reconcileUsing("a"))
 	f.wantFinalizersOn("a")
 
-	must(t, f.reconcileUsing("b"))
+	keeptest.Must(t, f.reconcileUsing("b"))
 	f.wantFinalizersOn("b")
 
 	wantSecretMissing(t, f.reconcileUsing("typo"), "Reconciling")
 	f.wantFinalizersOn("b")
 
 	// The clean-up falls back to the Secret that has the finalizer.
-	must(t, f.Delete(t.Context(), f.site))
-	must(t, f.reconcileUsing("typo"))
+	keeptest.Must(t, f.Delete(t.Context(), f.site))
+	keeptest.Must(t, f.reconcileUsing("typo"))
 	f.wantDeletionFinished()
 	f.wantCleanUpsWith("b")
 }
@@ -72,21 +73,21 @@ func TestUsedObjectIsShared(t *testing.T) {
 	ctx := t.Context()
 	f := newSecretUserFixture(t)
 	longPrefix := strings.Repeat("x.", 100)
-	leaving, staying := siteNamed(longPrefix+"a"), siteNamed(longPrefix+"b")
-	for _, site := range []*Site{leaving, staying} {
-		must(t, f.Create(ctx, site))
-		must(t, f.reconcileSiteUsing(ctx, f, site, "a"))
+	leaving, staying := keeptest.SiteNamed(longPrefix+"a"), keeptest.SiteNamed(longPrefix+"b")
+	for _, site := range []*keeptest.Site{leaving, staying} {
+		keeptest.Must(t, f.Create(ctx, site))
+		keeptest.Must(t, f.reconcileSiteUsing(ctx, f, site, "a"))
 	}
 	f.wantFinalizersOn("a", "a") // one for each Site
 
 	// A terminating Secret still serves the Sites that use it, but accepts no new one.
-	newcomer := siteNamed("late")
-	must(t, f.Delete(ctx, secretNamed("a")))
-	must(t, f.Delete(ctx, leaving))
-	must(t, f.Create(ctx, newcomer))
+	newcomer := keeptest.SiteNamed("late")
+	keeptest.Must(t, f.Delete(ctx, keeptest.SecretNamed("a")))
+	keeptest.Must(t, f.Delete(ctx, leaving))
+	keeptest.Must(t, f.Create(ctx, newcomer))
 
-	must(t, f.reconcileSiteUsing(ctx, f, leaving, "a"))
-	must(t, f.reconcileSiteUsing(ctx, f, staying, "a"))
+	keeptest.Must(t, f.reconcileSiteUsing(ctx, f, leaving, "a"))
+	keeptest.Must(t, f.reconcileSiteUsing(ctx, f, staying, "a"))
 	wantSecretMissing(t, f.reconcileSiteUsing(ctx, f, newcomer, "a"), "Reconciling")
 	f.wantFinalizersOn("a")
 }
@@ -105,9 +106,9 @@ func failNthPatch(t *testing.T, base client.WithWatch, n int, stored bool) clien
 				return c.Patch(ctx, obj, patch, opts...)
 			}
 			if stored {
-				must(t, c.Patch(ctx, clone(obj), patch))
+				keeptest.Must(t, c.Patch(ctx, keeptest.Clone(obj), patch))
 			}
-			return errTimeout
+			return keeptest.ErrTimeout
 		},
 	})
 }
@@ -125,14 +126,14 @@ func TestUsingSurvivesAFailedWrite(t *testing.T) {
 				reconcileWithRetry := func(secret string) {
 					if err := f.reconcileSiteUsing(ctx, failing, f.site, secret); err != nil {
 						failures++
-						must(t, f.reconcileSiteUsing(ctx, failing, f.site, secret))
+						keeptest.Must(t, f.reconcileSiteUsing(ctx, failing, f.site, secret))
 					}
 				}
 
 				reconcileWithRetry("a")
 				reconcileWithRetry("b")
-				must(t, f.Delete(ctx, secretNamed("b")))
-				must(t, f.Delete(ctx, f.site))
+				keeptest.Must(t, f.Delete(ctx, keeptest.SecretNamed("b")))
+				keeptest.Must(t, f.Delete(ctx, f.site))
 				reconcileWithRetry("b")
 
 				f.wantDeletionFinished()
@@ -145,33 +146,33 @@ func TestUsingSurvivesAFailedWrite(t *testing.T) {
 
 // Within one reconcile, a second object in a namespace would take the finalizer from the first.
 func TestOneFinalizerNameHoldsOneObjectInEachNamespace(t *testing.T) {
-	f := newFixture(t)
-	inOtherNamespace := newPVC("team", "data", "1Gi")
-	f.createAsUser(inOtherNamespace)
+	f := keeptest.NewFixture(t)
+	inOtherNamespace := keeptest.NewPVC("team", "data", "1Gi")
+	f.CreateAsUser(inOtherNamespace)
 	for _, name := range []string{"a", "b", "terminating"} {
-		f.createAsUser(newPVC("default", name, "1Gi"))
+		f.CreateAsUser(keeptest.NewPVC("default", name, "1Gi"))
 	}
-	f.makeTerminating(newPVC("default", "terminating", "1Gi"))
+	f.MakeTerminating(keeptest.NewPVC("default", "terminating", "1Gi"))
 
-	err := f.runInStatus(func(ctx context.Context) error {
+	err := f.RunInStatus(func(ctx context.Context) error {
 		usePVC := func(namespace, name string) error {
-			pvc := newPVC(namespace, name, "1Gi")
-			return onlyError(keep.FinalizerUsing(ctx, f, f.site, "example.com/a", pvc, doNothing))
+			pvc := keeptest.NewPVC(namespace, name, "1Gi")
+			return keeptest.OnlyError(keep.FinalizerUsing(ctx, f, f.Site, "example.com/a", pvc, keeptest.DoNothing))
 		}
-		must(t, usePVC("team", "data"))
-		must(t, usePVC("default", "a"))
-		must(t, usePVC("default", "a")) // the same object again is fine
-		wantError(t, usePVC("default", "b"), "for a and for b")
+		keeptest.Must(t, usePVC("team", "data"))
+		keeptest.Must(t, usePVC("default", "a"))
+		keeptest.Must(t, usePVC("default", "a")) // the same object again is fine
+		keeptest.WantError(t, usePVC("default", "b"), "for a and for b")
 
 		// An object that cannot be used at all gets the more specific error.
-		wantError(t, usePVC("default", "terminating"), "being deleted")
-		wantError(t, usePVC("default", "missing"), "not exist")
-		wantError(t, usePVC("default", ""), "is empty")
+		keeptest.WantError(t, usePVC("default", "terminating"), "being deleted")
+		keeptest.WantError(t, usePVC("default", "missing"), "not exist")
+		keeptest.WantError(t, usePVC("default", ""), "is empty")
 		return nil
 	})
 
-	must(t, err)
-	f.reload(inOtherNamespace)
+	keeptest.Must(t, err)
+	f.Reload(inOtherNamespace)
 	expect.Equal(t, "finalizers in the other namespace", len(inOtherNamespace.Finalizers), 1)
 }
 
@@ -179,14 +180,15 @@ func TestOneFinalizerNameHoldsOneObjectInEachNamespace(t *testing.T) {
 func TestInvalidNameIsNeverRead(t *testing.T) {
 	for _, name := range []string{"", "other/a"} {
 		t.Run("name="+name, func(t *testing.T) {
-			f := newFixture(t)
-			f.startDeletingSite()
+			f := keeptest.NewFixture(t)
+			f.StartDeletingSite()
 
-			_, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap(name), failWithTimeout)
-			wantReason(t, err, "ConfigMapMissing")
-			must(t, onlyError(keep.FinalizerUsing(f.ctx, f, f.site, "example.com/finished", configMap(name), failWithTimeout)))
+			_, err := keep.FinalizerUsing(f.Context, f, f.Site, keeptest.SiteFinalizer, keeptest.ConfigMap(name), keeptest.FailWithTimeout)
+			keeptest.WantReason(t, err, "ConfigMapMissing")
+			_, err = keep.FinalizerUsing(f.Context, f, f.Site, "example.com/finished", keeptest.ConfigMap(name), keeptest.FailWithTimeout)
+			keeptest.Must(t, err)
 
-			expect.Equal(t, "requests", f.sentVerbs, []string{"list"})
+			expect.Equal(t, "requests", f.SentVerbs, []string{"list"})
 		})
 	}
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package desired_test
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/keep/internal/desired"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -48,16 +49,16 @@ func checkUpdateBody(t *testing.T, tc bodyCase) {
 	const storedVersion = "7"
 	kind := schema.ParseGroupKind(tc.kind)
 	owner := ownership.NewOwner(&metav1.ObjectMeta{Name: "blog"}, schema.GroupVersionKind{Kind: "Site"}, ourManager, false)
-	manifest, err := desired.NewManifest(fromJSONFields(t, tc.given), kind.WithVersion("v1"),
+	manifest, err := desired.NewManifest(keeptest.FromJSONFields(t, tc.given), kind.WithVersion("v1"),
 		owner.Child(ownership.ID{Kind: kind}), desired.Rules{Initial: tc.initial}, nil)
-	must(t, err)
+	keeptest.Must(t, err)
 	original := manifest.DeepCopy()
-	stored := fromJSONFields(t, tc.stored)
+	stored := keeptest.FromJSONFields(t, tc.stored)
 	stored.SetResourceVersion(storedVersion)
 
 	body, err := manifest.UpdateBody(stored, ourManager, false)
 
-	must(t, err)
+	keeptest.Must(t, err)
 	expect.Equal(t, "manifest after the call", manifest.Object, original.Object)
 
 	// Initial copies stored values, so the apply must fail if they have changed meanwhile.
@@ -67,7 +68,7 @@ func checkUpdateBody(t *testing.T, tc bodyCase) {
 	for _, name := range []string{"apiVersion", "kind", "metadata"} {
 		delete(body.Object, name)
 	}
-	expect.Equal(t, "body", body, fromJSONFields(t, tc.want))
+	expect.Equal(t, "body", body, keeptest.FromJSONFields(t, tc.want))
 }
 
 // The body omits fields that others fill in, and empty values that would change nothing.
@@ -271,8 +272,8 @@ func specFieldManagedBy(name, manager, operation string) string {
 
 // An unstructured child can have any shape. A wrong one causes an error, and not a panic.
 func TestMalformedChildIsRefused(t *testing.T) {
-	c, site := newSite()
-	set := newSet("x", &corev1.SecretList{})
+	c, site := keeptest.NewSite()
+	set := keeptest.NewSet("x", &corev1.SecretList{})
 	tests := map[string]struct {
 		given   string
 		rule    keep.Rule
@@ -292,16 +293,16 @@ func TestMalformedChildIsRefused(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			child := fromJSONFields(t, `"apiVersion":"v1","kind":"Secret",`+tc.given)
+			child := keeptest.FromJSONFields(t, `"apiVersion":"v1","kind":"Secret",`+tc.given)
 			child.SetNamespace("default")
 			child.SetName("x")
 
 			err := set.Apply(t.Context(), c, site, keep.With(child, tc.rule))
 
-			wantError(t, err, tc.wantErr)
+			keeptest.WantError(t, err, tc.wantErr)
 		})
 	}
 	t.Run("copy of a nil child", func(t *testing.T) {
-		wantError(t, set.Apply(t.Context(), c, site, clone(keep.With(nil))), "a child is nil")
+		keeptest.WantError(t, set.Apply(t.Context(), c, site, keeptest.Clone(keep.With(nil))), "a child is nil")
 	})
 }

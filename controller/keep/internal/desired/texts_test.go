@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package desired_test
 
 import (
 	"encoding/json"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep/internal/desired"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -35,11 +36,11 @@ type (
 )
 
 func configMapWith(data map[string]string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: named("child"), Data: data}
+	return &corev1.ConfigMap{ObjectMeta: keeptest.Named("child"), Data: data}
 }
 
 func secretWith(texts map[string]string) *corev1.Secret {
-	return &corev1.Secret{ObjectMeta: named("child"), StringData: texts}
+	return &corev1.Secret{ObjectMeta: keeptest.Named("child"), StringData: texts}
 }
 
 // manifestWithHash returns the manifest of a ConfigMap or a Secret with the rule Replace.
@@ -50,11 +51,11 @@ func manifestWithHash(t *testing.T, obj client.Object) *desired.Manifest {
 	case *corev1.Secret, *plainSecret:
 		kind.Kind = "Secret"
 	}
-	owner := ownership.NewOwner(&metav1.ObjectMeta{Namespace: "default", Name: "blog"}, siteKind, ourManager, false)
+	owner := ownership.NewOwner(&metav1.ObjectMeta{Namespace: "default", Name: "blog"}, keeptest.SiteKind, ourManager, false)
 	child := owner.Child(ownership.ID{Kind: kind.GroupKind(), Key: client.ObjectKeyFromObject(obj)})
 
 	manifest, err := desired.NewManifest(obj, kind, child, desired.Rules{Rules: ownership.Rules{Replace: true}}, nil)
-	must(t, err)
+	keeptest.Must(t, err)
 	return manifest
 }
 
@@ -62,7 +63,7 @@ func manifestWithHash(t *testing.T, obj client.Object) *desired.Manifest {
 func requestFor(t *testing.T, obj client.Object) string {
 	t.Helper()
 	body, err := json.Marshal(manifestWithHash(t, obj).CreateBody().Object)
-	must(t, err)
+	keeptest.Must(t, err)
 	return string(body)
 }
 
@@ -144,7 +145,7 @@ func TestManifestSharesNoMapWithTheChild(t *testing.T) {
 
 	for name, child := range map[string]client.Object{"ConfigMap": configMapWith(texts), "Secret": login} {
 		texts["a"] = "before"
-		original := clone(child)
+		original := keeptest.Clone(child)
 
 		manifest := manifestWithHash(t, child)
 

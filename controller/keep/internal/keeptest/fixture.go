@@ -1,11 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package keeptest
 
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -23,229 +24,241 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// fixture holds a fake API server with the Site "blog", and is the client that the code under test
+// Fixture holds a fake API server with the Site "blog", and is the client that the code under test
 // uses to reach it. A test can make a request fail, or act just before it is served. Requests are
 // named by verb, kind and name: "apply ConfigMap home", "dry-run create Job run", "list Secret".
 // A "live get" or "live list" bypasses the cache.
-type fixture struct {
+type Fixture struct {
 	client.Client // direct access to the server, which is neither recorded nor intercepted
 
-	t    *testing.T
-	ctx  context.Context // its logger writes to logged
-	site *Site           // the owner of the children
-	set  keep.Children
+	T       *testing.T
+	Context context.Context // its logger writes to Logged
+	Site    *Site           // the owner of the children
+	Set     keep.Children
 
 	// Settings that a test may change.
-	hooks          map[string]func() error // run before the named request; an error fails it
-	failAt         int                     // this request gets errUnavailable, counting from 1
-	cache          client.Reader           // serves the reads that are not live
-	mutateResponse func(client.Object)     // runs after each apply and each status write
-	knowsScopes    bool                    // IsObjectNamespaced works, unlike in the fake client
-	hasNoTransform bool                    // the cache confirms that it strips no fields
+	Hooks          map[string]func() error // run before the named request; an error fails it
+	FailAt         int                     // this request gets ErrUnavailable, counting from 1
+	Cache          client.Reader           // serves the reads that are not live
+	MutateResponse func(client.Object)     // runs after each apply and each status write
+	KnowsScopes    bool                    // IsObjectNamespaced works, unlike in the fake client
+	HasNoTransform bool                    // the cache confirms that it strips no fields
 
 	// What the code under test has done.
-	logged           string
-	sentVerbs        []string
-	lastBody         map[string]string            // by verb: "apply" or "patch"
-	deletionPolicies []metav1.DeletionPropagation // one for each deletion
+	Logged           string
+	SentVerbs        []string
+	LastBody         map[string]string            // by verb: "apply" or "patch"
+	DeletionPolicies []metav1.DeletionPropagation // one for each deletion
 }
 
-// siteFinalizer is the finalizer that the Site of a fixture starts with.
-const siteFinalizer = "example.com/children"
+// SiteFinalizer is the finalizer that the Site of a fixture starts with.
+const SiteFinalizer = "example.com/children"
 
-func newFixture(t *testing.T) *fixture {
-	scheme := newScheme()
-	must(t, batchv1.AddToScheme(scheme))
+// NewFixture returns a Fixture whose server has only the Site.
+func NewFixture(t *testing.T) *Fixture {
+	scheme := NewScheme()
+	Must(t, batchv1.AddToScheme(scheme))
 	server := fake.NewClientBuilder().WithScheme(scheme).WithServerBehaviour(fake.Identity).
 		WithReturnManagedFields().WithStatusSubresource(&Site{}).Build()
 	kinds := []client.ObjectList{
 		&corev1.ConfigMapList{}, &corev1.NamespaceList{}, &corev1.PersistentVolumeClaimList{},
 		&corev1.ServiceList{}, &batchv1.JobList{}, &appsv1.StatefulSetList{},
 	}
-	f := &fixture{
+	f := &Fixture{
 		Client:         server,
-		t:              t,
-		site:           siteNamed("blog"),
-		set:            keep.Children{FieldOwner: "site", Anywhere: true, Kinds: kinds},
-		hooks:          map[string]func() error{},
-		cache:          server,
-		mutateResponse: func(client.Object) {},
-		lastBody:       map[string]string{},
+		T:              t,
+		Site:           SiteNamed("blog"),
+		Set:            keep.Children{FieldOwner: "site", Anywhere: true, Kinds: kinds},
+		Hooks:          map[string]func() error{},
+		Cache:          server,
+		MutateResponse: func(client.Object) {},
+		LastBody:       map[string]string{},
 	}
-	f.ctx = contextLoggingTo(t, &f.logged)
-	f.site.Finalizers = []string{siteFinalizer}
-	f.createAsUser(f.site)
+	f.Context = ContextLoggingTo(t, &f.Logged)
+	f.Site.Finalizers = []string{SiteFinalizer}
+	f.CreateAsUser(f.Site)
 	return f
 }
 
-// apply calls Children.Apply for the Site.
-func (f *fixture) apply(children ...client.Object) error {
-	return f.set.Apply(f.ctx, f, f.site, allDisposable(children)...)
+// ApplyChildren calls Children.Apply for the Site.
+func (f *Fixture) ApplyChildren(children ...client.Object) error {
+	return f.Set.Apply(f.Context, f, f.Site, AllDisposable(children)...)
 }
 
-func (f *fixture) mustApply(children ...client.Object) {
-	f.t.Helper()
-	must(f.t, f.apply(children...))
+func (f *Fixture) MustApply(children ...client.Object) {
+	f.T.Helper()
+	Must(f.T, f.ApplyChildren(children...))
 }
 
-// deleteChildren calls Children.Delete for the Site.
-func (f *fixture) deleteChildren(children ...client.Object) error {
-	return f.set.Delete(f.ctx, f, f.site, children...)
+// DeleteChildren calls Children.Delete for the Site.
+func (f *Fixture) DeleteChildren(children ...client.Object) error {
+	return f.Set.Delete(f.Context, f, f.Site, children...)
 }
 
-// runInStatus calls keep.Status for the Site.
-func (f *fixture) runInStatus(work func(context.Context) error) error {
-	return runInStatus(f.ctx, f, f.site, work)
+// RunInStatus calls keep.Status for the Site.
+func (f *Fixture) RunInStatus(work func(context.Context) error) error {
+	return RunInStatus(f.Context, f, f.Site, work)
 }
 
-// onRequest runs hook before each such request. The test fails if the request is never sent.
-func (f *fixture) onRequest(request string, hook func() error) {
+// OnRequest runs hook before each such request. The test fails if the request is never sent.
+func (f *Fixture) OnRequest(request string, hook func() error) {
 	sent := false
-	f.hooks[request] = func() error {
+	f.Hooks[request] = func() error {
 		sent = true
 		return hook()
 	}
-	f.t.Cleanup(func() {
+	f.T.Cleanup(func() {
 		if !sent {
-			f.t.Errorf("the request %q was not sent", request)
+			f.T.Errorf("the request %q was not sent", request)
 		}
 	})
 }
 
-// failRequest answers each such request with err. The test fails if the request is never sent.
-func (f *fixture) failRequest(request string, err error) {
-	f.onRequest(request, func() error { return err })
+// FailRequest answers each such request with err. The test fails if the request is never sent.
+func (f *Fixture) FailRequest(request string, err error) {
+	f.OnRequest(request, func() error { return err })
 }
 
-// beforeNext runs action before the next such request. The test fails if it is never sent.
-func (f *fixture) beforeNext(request string, action func()) {
-	f.onRequest(request, sync.OnceValue(func() error {
+// BeforeNext runs action before the next such request. The test fails if it is never sent.
+func (f *Fixture) BeforeNext(request string, action func()) {
+	f.OnRequest(request, sync.OnceValue(func() error {
 		action()
 		return nil
 	}))
 }
 
-// stopFailing removes all hooks, so that requests are served normally again.
-func (f *fixture) stopFailing() { clear(f.hooks) }
+// StopFailing removes all hooks, so that requests are served normally again.
+func (f *Fixture) StopFailing() { clear(f.Hooks) }
 
-// freezeCacheWith makes the cache show only these objects, as they are stored now.
-func (f *fixture) freezeCacheWith(objects ...client.Object) {
+// FreezeCacheWith makes the cache show only these objects, as they are stored now.
+func (f *Fixture) FreezeCacheWith(objects ...client.Object) {
 	frozen := fake.NewClientBuilder().WithScheme(f.Scheme())
 	for _, obj := range objects {
-		frozen.WithObjects(f.reload(obj))
+		frozen.WithObjects(f.Reload(obj))
 	}
-	f.cache = frozen.Build()
+	f.Cache = frozen.Build()
 }
 
-// freezeEmptyCache makes the cache show no objects from now on.
-func (f *fixture) freezeEmptyCache() { f.freezeCacheWith() }
+// FreezeEmptyCache makes the cache show no objects from now on.
+func (f *Fixture) FreezeEmptyCache() { f.FreezeCacheWith() }
 
-// createAsUser creates an object as somebody other than the operator.
-func (f *fixture) createAsUser(obj client.Object) {
-	f.t.Helper()
-	must(f.t, f.Client.Create(f.t.Context(), obj, client.FieldOwner("kubectl")))
+// CreateAsUser creates an object as somebody other than the operator.
+func (f *Fixture) CreateAsUser(obj client.Object) {
+	f.T.Helper()
+	Must(f.T, f.Client.Create(f.T.Context(), obj, client.FieldOwner("kubectl")))
 }
 
-// Merge patches for patchAsUser.
+// Merge patches for PatchAsUser.
 const (
-	removeOwners       = `{"metadata":{"ownerReferences":null}}`
-	removeFinalizers   = `{"metadata":{"finalizers":null}}`
-	setOtherFinalizer  = `{"metadata":{"finalizers":["example.com/other"]}}`
-	setOtherOwnerLabel = `{"metadata":{"labels":{"wherry.dev/owner":"other"}}}`
-	setOtherController = `{"metadata":{"ownerReferences":[
+	RemoveOwners       = `{"metadata":{"ownerReferences":null}}`
+	RemoveAnnotations  = `{"metadata":{"annotations":null}}`
+	RemoveFinalizers   = `{"metadata":{"finalizers":null}}`
+	SetOtherFinalizer  = `{"metadata":{"finalizers":["example.com/other"]}}`
+	SetOtherOwnerLabel = `{"metadata":{"labels":{"wherry.dev/owner":"other"}}}`
+	SetOtherController = `{"metadata":{"ownerReferences":[
 		{"apiVersion":"v1","kind":"Pod","name":"other","uid":"other","controller":true}]}}`
 )
 
-// patchAsUser sends a merge patch as somebody other than the operator, and updates obj.
-func (f *fixture) patchAsUser(obj client.Object, body string) {
-	f.t.Helper()
+// PatchAsUser sends a merge patch as somebody other than the operator, and updates obj.
+func (f *Fixture) PatchAsUser(obj client.Object, body string) {
+	f.T.Helper()
 	patch := client.RawPatch(types.MergePatchType, []byte(body))
-	must(f.t, f.Client.Patch(f.t.Context(), obj, patch, client.FieldOwner("kubectl")))
+	Must(f.T, f.Client.Patch(f.T.Context(), obj, patch, client.FieldOwner("kubectl")))
 }
 
-func (f *fixture) deleteAsUser(obj client.Object) {
-	f.t.Helper()
-	must(f.t, f.Client.Delete(f.t.Context(), obj))
+func (f *Fixture) DeleteAsUser(obj client.Object) {
+	f.T.Helper()
+	Must(f.T, f.Client.Delete(f.T.Context(), obj))
 }
 
-// makeTerminating deletes an object, but keeps it from disappearing with a finalizer.
-func (f *fixture) makeTerminating(obj client.Object) {
-	f.t.Helper()
-	f.patchAsUser(obj, setOtherFinalizer)
-	f.deleteAsUser(obj)
+// MakeTerminating deletes an object, but keeps it from disappearing with a finalizer.
+func (f *Fixture) MakeTerminating(obj client.Object) {
+	f.T.Helper()
+	f.PatchAsUser(obj, SetOtherFinalizer)
+	f.DeleteAsUser(obj)
 }
 
-// startDeletingSite gives f.site a deletionTimestamp. Its finalizer keeps it on the server.
-func (f *fixture) startDeletingSite() {
-	f.t.Helper()
-	f.deleteAsUser(f.site)
-	f.reload(f.site)
+// StartDeletingSite gives f.Site a deletionTimestamp. Its finalizer keeps it on the server.
+func (f *Fixture) StartDeletingSite() {
+	f.T.Helper()
+	f.DeleteAsUser(f.Site)
+	f.Reload(f.Site)
 }
 
-// useClusterScopedSite makes a new Site without a namespace the owner.
-func (f *fixture) useClusterScopedSite() {
-	f.site = &Site{ObjectMeta: metav1.ObjectMeta{Name: "global"}}
-	f.createAsUser(f.site)
+// UseClusterScopedSite makes a new Site without a namespace the owner.
+func (f *Fixture) UseClusterScopedSite() {
+	f.Site = &Site{ObjectMeta: metav1.ObjectMeta{Name: "global"}}
+	f.CreateAsUser(f.Site)
 }
 
-// createLegacyChild stores a child as the operator would have before it used package keep: with
+// CreateLegacyChild stores a child as the operator would have before it used package keep: with
 // Create and a controller reference, but without keep's labels.
-func (f *fixture) createLegacyChild(child client.Object) {
-	must(f.t, controllerutil.SetControllerReference(f.site, child, f.Scheme()))
-	must(f.t, f.Create(f.ctx, child, client.FieldOwner(f.set.FieldOwner)))
+func (f *Fixture) CreateLegacyChild(child client.Object) {
+	Must(f.T, controllerutil.SetControllerReference(f.Site, child, f.Scheme()))
+	Must(f.T, f.Create(f.Context, child, client.FieldOwner(f.Set.FieldOwner)))
 }
 
-// reload fills obj from the server and returns it. The test ends if the object is gone.
-func (f *fixture) reload(obj client.Object) client.Object {
-	f.t.Helper()
-	reload(f.t, f.Client, obj)
+// Reload fills obj from the server and returns it. The test ends if the object is gone.
+func (f *Fixture) Reload(obj client.Object) client.Object {
+	f.T.Helper()
+	Reload(f.T, f.Client, obj)
 	return obj
 }
 
-func (f *fixture) wantExists(obj client.Object) {
-	f.t.Helper()
-	f.reload(clone(obj))
+func (f *Fixture) WantExists(obj client.Object) {
+	f.T.Helper()
+	f.Reload(Clone(obj))
 }
 
-func (f *fixture) wantGone(obj client.Object) {
-	f.t.Helper()
-	err := f.Client.Get(f.t.Context(), client.ObjectKeyFromObject(obj), obj)
+func (f *Fixture) WantGone(obj client.Object) {
+	f.T.Helper()
+	err := f.Client.Get(f.T.Context(), client.ObjectKeyFromObject(obj), obj)
 	if !apierrors.IsNotFound(err) {
-		f.t.Errorf("get %s: got error %v, want NotFound", f.kindAndName(obj), err)
+		f.T.Errorf("get %s: got error %v, want NotFound", f.KindAndName(obj), err)
 	}
 }
 
-// wantUnchanged checks that the server still has this version of an object.
-func (f *fixture) wantUnchanged(obj client.Object) {
-	f.t.Helper()
-	name, stored := f.kindAndName(obj), f.reload(clone(obj))
-	expect.Equal(f.t, "UID of "+name, stored.GetUID(), obj.GetUID())
-	expect.Equal(f.t, "version of "+name, stored.GetResourceVersion(), obj.GetResourceVersion())
+// WantUnchanged checks that the server still has this version of an object.
+func (f *Fixture) WantUnchanged(obj client.Object) {
+	f.T.Helper()
+	name, stored := f.KindAndName(obj), f.Reload(Clone(obj))
+	expect.Equal(f.T, "UID of "+name, stored.GetUID(), obj.GetUID())
+	expect.Equal(f.T, "version of "+name, stored.GetResourceVersion(), obj.GetResourceVersion())
 }
 
-// wantOwners checks the sorted names in the owner references of a stored object.
-func (f *fixture) wantOwners(obj client.Object, want ...string) {
-	f.t.Helper()
+// WantOwners checks the sorted names in the owner references of a stored object.
+func (f *Fixture) WantOwners(obj client.Object, want ...string) {
+	f.T.Helper()
 	var got []string
-	for _, ref := range f.reload(obj).GetOwnerReferences() {
+	for _, ref := range f.Reload(obj).GetOwnerReferences() {
 		got = append(got, ref.Name)
 	}
 	slices.Sort(got)
-	expect.Equal(f.t, "owners of "+f.kindAndName(obj), got, want)
+	expect.Equal(f.T, "owners of "+f.KindAndName(obj), got, want)
 }
 
-func (f *fixture) wantNoOwners(obj client.Object) {
-	f.t.Helper()
-	f.wantOwners(obj)
+func (f *Fixture) WantNoOwners(obj client.Object) {
+	f.T.Helper()
+	f.WantOwners(obj)
 }
 
-// wantConfigMaps checks the names of all ConfigMaps on the server.
-func (f *fixture) wantConfigMaps(want ...string) {
-	f.t.Helper()
-	wantConfigMaps(f.t, f.Client, want...)
+// WantConfigMaps checks the names of all ConfigMaps on the server.
+func (f *Fixture) WantConfigMaps(want ...string) {
+	f.T.Helper()
+	WantConfigMaps(f.T, f.Client, want...)
 }
 
-func (f *fixture) wantLogged(want string) {
-	f.t.Helper()
-	expect.Contains(f.t, "log", f.logged, want)
+func (f *Fixture) WantLogged(want string) {
+	f.T.Helper()
+	expect.Contains(f.T, "log", f.Logged, want)
+}
+
+// DenyAnnotations makes the operator's patches of the Site's annotations fail, as a policy would.
+func (f *Fixture) DenyAnnotations() {
+	f.Hooks["patch Site "+f.Site.Name] = func() error {
+		if strings.Contains(f.LastBody["patch"], `"annotations"`) {
+			return ErrDenied
+		}
+		return nil
+	}
 }

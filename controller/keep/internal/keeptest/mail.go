@@ -1,13 +1,15 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package keeptest
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -21,189 +23,189 @@ import (
 )
 
 const (
-	recordAnnotation = "external.wherry.dev/Created"
-	mailboxFinalizer = "example.com/mailbox"
+	RecordAnnotation = "external.wherry.dev/Created"
+	MailboxFinalizer = "example.com/mailbox"
 )
 
-// A mailbox is an external resource. Its tag names a cluster.
-type mailbox struct{ tag string }
+// A Mailbox is an external resource. Its tag names a cluster.
+type Mailbox struct{ Tag string }
 
 // mailHost is a fake provider. A token is the name of an account, followed by a dash and any text.
 type mailHost struct {
-	mailboxes map[string]*mailbox // by ACCOUNT/NAME
-	creations int
+	Mailboxes map[string]*Mailbox // by ACCOUNT/NAME
+	Creations int
 
-	suffix    string // is added to the name of each new mailbox
-	dropsTags bool
-	findErr   error
-	createErr error // is returned instead of creating a mailbox
-	deleteErr error // is returned after the deletion has worked
+	Suffix    string // is added to the name of each new mailbox
+	DropsTags bool
+	FindErr   error
+	CreateErr error // is returned instead of creating a mailbox
+	DeleteErr error // is returned after the deletion has worked
 }
 
-// mailOperator reconciles the Site "blog" as the external template does. Use it in a synctest
+// MailOperator reconciles the Site "blog" as the external template does. Use it in a synctest
 // bubble.
-type mailOperator struct {
-	*fixture
-	host *mailHost
+type MailOperator struct {
+	*Fixture
+	Host *mailHost
 
-	cluster *keep.ClusterID
-	prefix  string // is part of each mailbox's name, like a cluster's name
-	retain  bool
-	plain   bool // the program sets neither Place nor Cluster, and calls the function FinalizerUsing
+	Cluster *keep.ClusterID
+	Prefix  string // is part of each mailbox's name, like a cluster's name
+	Retain  bool
+	Plain   bool // the program sets neither Place nor Cluster, and calls the function FinalizerUsing
 
-	undeclared bool // together with plain: the program sets neither NoPlace nor NoCluster
-	recreate   bool
+	Undeclared bool // together with Plain: the program sets neither NoPlace nor NoCluster
+	Recreate   bool
 
-	onCreate, onCleanUp func()
-	events              []string
+	OnCreate, OnCleanUp func()
+	Events              []string
 }
 
-// newMailOperator returns an operator in a new cluster, with the Site and the Secret "token".
-func newMailOperator(t *testing.T, host *mailHost) *mailOperator {
+// NewMailOperator returns an operator in a new cluster, with the Site and the Secret "token".
+func NewMailOperator(t *testing.T, host *mailHost) *MailOperator {
 	if host == nil {
-		host = &mailHost{mailboxes: map[string]*mailbox{}}
+		host = &mailHost{Mailboxes: map[string]*Mailbox{}}
 	}
-	m := &mailOperator{fixture: newFixture(t), host: host, cluster: &keep.ClusterID{}, onCreate: func() {}, onCleanUp: func() {}}
-	m.patchAsUser(m.site, removeFinalizers)
-	m.createAsUser(namespaceNamed("kube-system"))
-	m.createSecret()
+	m := &MailOperator{Fixture: NewFixture(t), Host: host, Cluster: &keep.ClusterID{}, OnCreate: func() {}, OnCleanUp: func() {}}
+	m.PatchAsUser(m.Site, RemoveFinalizers)
+	m.CreateAsUser(NamespaceNamed("kube-system"))
+	m.CreateSecret()
 	return m
 }
 
-// runWithAndWithoutPlace runs test for a program that sets Place, and for one that does not.
-func runWithAndWithoutPlace(t *testing.T, test func(*testing.T, *mailOperator)) {
+// RunWithAndWithoutPlace runs test for a program that sets Place, and for one that does not.
+func RunWithAndWithoutPlace(t *testing.T, test func(*testing.T, *MailOperator)) {
 	for name, plain := range map[string]bool{"with Place": false, "without Place": true} {
-		runInBubble(t, name, func(t *testing.T) {
-			m := newMailOperator(t, nil)
-			m.plain = plain
+		RunInBubble(t, name, func(t *testing.T) {
+			m := NewMailOperator(t, nil)
+			m.Plain = plain
 			test(t, m)
 		})
 	}
 }
 
-func (m *mailOperator) external(secret *corev1.Secret) (keep.External[mailbox], func() string) {
+func (m *MailOperator) External(secret *corev1.Secret) (keep.External[Mailbox], func() string) {
 	place := func() string {
 		if len(secret.Data) == 0 {
-			m.t.Error("the provider was called with an empty Secret")
+			m.T.Error("the provider was called with an empty Secret")
 		}
 		account, _, _ := strings.Cut(string(secret.Data["token"]), "-")
-		return account + "/" + m.prefix + m.site.Name
+		return account + "/" + m.Prefix + m.Site.Name
 	}
-	e := keep.External[mailbox]{
+	e := keep.External[Mailbox]{
 		Condition: "Created",
-		Find: func() (*mailbox, error) {
+		Find: func() (*Mailbox, error) {
 			if strings.HasPrefix(place(), "revoked/") {
-				return nil, errBadToken
+				return nil, ErrBadToken
 			}
-			return m.host.mailboxes[place()], m.host.findErr
+			return m.Host.Mailboxes[place()], m.Host.FindErr
 		},
-		CreateWait:  createWait,
-		NeedsPerson: func(err error) bool { return strings.HasPrefix(err.Error(), errBadToken.Error()) },
-		Retain:      m.retain,
-		Recreate:    m.recreate,
+		CreateWait:  CreateWait,
+		NeedsPerson: func(err error) bool { return strings.HasPrefix(err.Error(), ErrBadToken.Error()) },
+		Retain:      m.Retain,
+		Recreate:    m.Recreate,
 	}
-	if m.plain {
-		e.NoPlace, e.NoCluster = !m.undeclared, !m.undeclared
+	if m.Plain {
+		e.NoPlace, e.NoCluster = !m.Undeclared, !m.Undeclared
 		return e, place
 	}
 
 	e.Place = func(context.Context) (string, error) { return place(), nil }
-	e.Cluster, e.Events = m.cluster, m
-	e.ClusterOf = func(found *mailbox) string { return found.tag }
-	e.Claim = func(_ context.Context, _ *mailbox, cluster string) error {
-		if !m.host.dropsTags {
-			m.host.mailboxes[place()] = &mailbox{tag: cluster}
+	e.Cluster, e.Events = m.Cluster, m
+	e.ClusterOf = func(found *Mailbox) string { return found.Tag }
+	e.Claim = func(_ context.Context, _ *Mailbox, cluster string) error {
+		if !m.Host.DropsTags {
+			m.Host.Mailboxes[place()] = &Mailbox{Tag: cluster}
 		}
 		return nil
 	}
 	return e, place
 }
 
-func (m *mailOperator) sync(ctx context.Context) error {
-	secret := secretNamed("token")
-	e, place := m.external(secret)
-	remove := func(*mailbox) error {
-		m.onCleanUp()
-		delete(m.host.mailboxes, place())
-		return m.host.deleteErr
+func (m *MailOperator) Sync(ctx context.Context) error {
+	secret := SecretNamed("token")
+	e, place := m.External(secret)
+	remove := func(*Mailbox) error {
+		m.OnCleanUp()
+		delete(m.Host.Mailboxes, place())
+		return m.Host.DeleteErr
 	}
 
 	var done bool
 	var err error
-	if m.plain {
+	if m.Plain {
 		cleanUp := func() error {
 			place() // many cleanups build their client first
-			return e.Delete(ctx, m.fixture, m.site, remove)
+			return e.Delete(ctx, m.Fixture, m.Site, remove)
 		}
-		done, err = keep.FinalizerUsing(ctx, m.fixture, m.site, mailboxFinalizer, secret, cleanUp)
+		done, err = keep.FinalizerUsing(ctx, m.Fixture, m.Site, MailboxFinalizer, secret, cleanUp)
 	} else {
-		done, err = e.FinalizerUsing(ctx, m.fixture, m.site, mailboxFinalizer, secret, remove)
+		done, err = e.FinalizerUsing(ctx, m.Fixture, m.Site, MailboxFinalizer, secret, remove)
 	}
 	if done {
 		return err
 	}
 
-	desired := &mailbox{}
-	if !m.plain {
-		if desired.tag, err = m.cluster.Get(ctx, m.fixture); err != nil {
+	desired := &Mailbox{}
+	if !m.Plain {
+		if desired.Tag, err = m.Cluster.Get(ctx, m.Fixture); err != nil {
 			return err
 		}
 	}
-	return onlyError(e.Ensure(ctx, m.fixture, m.site, func() error {
-		if m.host.createErr != nil {
-			return m.host.createErr
+	return OnlyError(e.Ensure(ctx, m.Fixture, m.Site, func() error {
+		if m.Host.CreateErr != nil {
+			return m.Host.CreateErr
 		}
-		m.host.creations++
-		m.host.mailboxes[place()+m.host.suffix] = desired
-		m.onCreate()
+		m.Host.Creations++
+		m.Host.Mailboxes[place()+m.Host.Suffix] = desired
+		m.OnCreate()
 		return nil
 	}))
 }
 
-func (m *mailOperator) reconcile() error {
-	m.t.Helper()
-	return m.reconcileWith(m.sync)
+func (m *MailOperator) Reconcile() error {
+	m.T.Helper()
+	return m.ReconcileWith(m.Sync)
 }
 
-// reconcileWith runs work in Status, unless the Site is gone.
-func (m *mailOperator) reconcileWith(work func(context.Context) error) error {
-	if err := m.Client.Get(m.t.Context(), client.ObjectKeyFromObject(m.site), m.site); err != nil {
+// ReconcileWith runs work in Status, unless the Site is gone.
+func (m *MailOperator) ReconcileWith(work func(context.Context) error) error {
+	if err := m.Client.Get(m.T.Context(), client.ObjectKeyFromObject(m.Site), m.Site); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	return m.runInStatus(work)
+	return m.RunInStatus(work)
 }
 
-// wantReason reconciles once, checks the reason of the Ready condition, and returns its message.
-func (m *mailOperator) wantReason(want string) string {
-	m.t.Helper()
-	err := m.reconcile()
-	ready := readyCondition(m.site)
+// WantReason reconciles once, checks the reason of the Ready condition, and returns its message.
+func (m *MailOperator) WantReason(want string) string {
+	m.T.Helper()
+	err := m.Reconcile()
+	ready := ReadyCondition(m.Site)
 	if ready == nil || ready.Reason != want {
-		m.t.Fatalf("got Ready %+v and the error %v, want the reason %s", ready, err, want)
+		m.T.Fatalf("got Ready %+v and the error %v, want the reason %s", ready, err, want)
 	}
 	return ready.Message
 }
 
-// wantDeletionEnds reconciles once, and checks that the Site is gone and how many mailboxes are left.
-func (m *mailOperator) wantDeletionEnds(wantLeft int) {
-	m.t.Helper()
-	must(m.t, m.reconcile())
-	m.wantGone(clone(m.site))
-	expect.Equal(m.t, "mailboxes left", len(m.host.mailboxes), wantLeft)
+// WantDeletionEnds reconciles once, and checks that the Site is gone and how many mailboxes are left.
+func (m *MailOperator) WantDeletionEnds(wantLeft int) {
+	m.T.Helper()
+	Must(m.T, m.Reconcile())
+	m.WantGone(Clone(m.Site))
+	expect.Equal(m.T, "mailboxes left", len(m.Host.Mailboxes), wantLeft)
 }
 
-// runCommandIn carries out the kubectl command with which message ends.
-func (m *mailOperator) runCommandIn(message string) {
-	m.t.Helper()
-	runLastCommand(m.t, m.Client, m.site, message)
+// RunCommandIn carries out the kubectl command with which message ends.
+func (m *MailOperator) RunCommandIn(message string) {
+	m.T.Helper()
+	RunLastCommand(m.T, m.Client, m.Site, message)
 }
 
-// runLastCommand carries out the kubectl command with which message ends, and updates site.
-func runLastCommand(t *testing.T, c client.Client, site *Site, message string) {
+// RunLastCommand carries out the kubectl command with which message ends, and updates site.
+func RunLastCommand(t *testing.T, c client.Client, site *Site, message string) {
 	t.Helper()
 	target := " site.example.com " + site.Name + " -n default "
 	if _, body, found := strings.Cut(message, "kubectl patch"+target+"--type=json -p "); found {
-		must(t, client.IgnoreNotFound(c.Patch(t.Context(), site, client.RawPatch(types.JSONPatchType, []byte(strings.Trim(body, "'"))))))
+		Must(t, client.IgnoreNotFound(c.Patch(t.Context(), site, client.RawPatch(types.JSONPatchType, []byte(strings.Trim(body, "'"))))))
 		return
 	}
 
@@ -212,54 +214,62 @@ func runLastCommand(t *testing.T, c client.Client, site *Site, message string) {
 		t.Fatalf("got the message %q, want one with a kubectl command", message)
 	}
 	key, value, _ := strings.Cut(annotation, "=")
-	must(t, c.Patch(t.Context(), site, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"`+key+`":"`+value+`"}}}`))))
+	Must(t, c.Patch(t.Context(), site, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"`+key+`":"`+value+`"}}}`))))
 }
 
-func (m *mailOperator) annotate(key, value string) {
-	m.t.Helper()
-	m.patchAsUser(m.site, `{"metadata":{"annotations":{"`+key+`":"`+value+`"}}}`)
+func (m *MailOperator) Annotate(key, value string) {
+	m.T.Helper()
+	m.PatchAsUser(m.Site, `{"metadata":{"annotations":{"`+key+`":"`+value+`"}}}`)
 }
 
-func (m *mailOperator) createSecret() {
-	m.createAsUser(&corev1.Secret{ObjectMeta: named("token"), Data: map[string][]byte{"token": []byte("main-1")}})
+func (m *MailOperator) CreateSecret() {
+	m.CreateAsUser(&corev1.Secret{ObjectMeta: Named("token"), Data: map[string][]byte{"token": []byte("main-1")}})
 }
 
-func (m *mailOperator) setToken(token string) {
-	m.t.Helper()
-	secret := secretNamed("token")
-	m.reload(secret)
+func (m *MailOperator) SetToken(token string) {
+	m.T.Helper()
+	secret := SecretNamed("token")
+	m.Reload(secret)
 	secret.Data["token"] = []byte(token)
-	must(m.t, m.Update(m.t.Context(), secret))
+	Must(m.T, m.Update(m.T.Context(), secret))
 }
 
-// forceOut removes an object in spite of its finalizers.
-func (m *mailOperator) forceOut(obj client.Object) {
-	m.t.Helper()
-	err := m.Client.Patch(m.t.Context(), obj, client.RawPatch(types.MergePatchType, []byte(removeFinalizers)))
+// ForceOut removes an object in spite of its finalizers.
+func (m *MailOperator) ForceOut(obj client.Object) {
+	m.T.Helper()
+	err := m.Client.Patch(m.T.Context(), obj, client.RawPatch(types.MergePatchType, []byte(RemoveFinalizers)))
 	if err == nil {
-		err = m.Client.Delete(m.t.Context(), obj)
+		err = m.Client.Delete(m.T.Context(), obj)
 	}
 	if err != nil && !apierrors.IsNotFound(err) {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
 }
 
-// restore replaces the Site with one that has the annotations and finalizers of backup, but neither
+// Restore replaces the Site with one that has the annotations and finalizers of backup, but neither
 // its UID nor its status.
-func (m *mailOperator) restore(backup *Site, name string) {
-	m.t.Helper()
+func (m *MailOperator) Restore(backup *Site, name string) {
+	m.T.Helper()
 	restored := &Site{ObjectMeta: metav1.ObjectMeta{
-		Namespace: "default", Name: name, Annotations: maps.Clone(backup.Annotations), Finalizers: []string{mailboxFinalizer},
+		Namespace: "default", Name: name, Annotations: maps.Clone(backup.Annotations), Finalizers: []string{MailboxFinalizer},
 	}}
-	m.forceOut(siteNamed(name))
-	m.createAsUser(restored)
-	m.site = restored
+	m.ForceOut(SiteNamed(name))
+	m.CreateAsUser(restored)
+	m.Site = restored
 }
 
-func (m *mailOperator) Eventf(_, _ runtime.Object, _, reason, _, _ string, _ ...any) {
-	m.events = append(m.events, reason)
+func (m *MailOperator) Eventf(_, _ runtime.Object, _, reason, _, _ string, _ ...any) {
+	m.Events = append(m.Events, reason)
 }
 
-func (m *mailOperator) AnnotatedEventf(_, _ runtime.Object, _ map[string]string, _, reason, _, _ string, _ ...any) {
-	m.events = append(m.events, reason)
+func (m *MailOperator) AnnotatedEventf(_, _ runtime.Object, _ map[string]string, _, reason, _, _ string, _ ...any) {
+	m.Events = append(m.Events, reason)
 }
+
+// CreateWait is how long the fake provider may take to show a new record.
+const CreateWait = 5 * time.Minute
+
+var (
+	ErrRateLimit = errors.New("429") // proves that the provider has done nothing
+	ErrBadToken  = errors.New("401") // lasts until a person fixes the credentials
+)

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package keeptest
 
 import (
 	"reflect"
@@ -23,94 +23,94 @@ import (
 
 // The labels that keep puts on each child.
 const (
-	ownerLabel = "wherry.dev/owner"
-	setLabel   = "wherry.dev/children"
+	OwnerLabel = "wherry.dev/owner"
+	SetLabel   = "wherry.dev/children"
 )
 
-// noRule is the zero Rule, which changes nothing.
-const noRule keep.Rule = ""
+// NoRule is the zero Rule, which changes nothing.
+const NoRule keep.Rule = ""
 
-// configMapSet manages children of the kind ConfigMap.
-var configMapSet = newSet("pages", &corev1.ConfigMapList{})
+// ConfigMapSet manages children of the kind ConfigMap.
+var ConfigMapSet = NewSet("pages", &corev1.ConfigMapList{})
 
-func newSet(fieldOwner string, kinds ...client.ObjectList) keep.Children {
+func NewSet(fieldOwner string, kinds ...client.ObjectList) keep.Children {
 	return keep.Children{FieldOwner: fieldOwner, Kinds: kinds}
 }
 
-// retained gives a child the rule Retain.
-func retained(child client.Object) client.Object { return keep.With(child, keep.Retain) }
+// Retained gives a child the rule Retain.
+func Retained(child client.Object) client.Object { return keep.With(child, keep.Retain) }
 
-func disposable(child client.Object) client.Object { return keep.With(child, keep.Disposable) }
+func Disposable(child client.Object) client.Object { return keep.With(child, keep.Disposable) }
 
-// allDisposable lets the children with data be deleted, except for those that have Retain.
-func allDisposable(children []client.Object) (result []client.Object) {
+// AllDisposable lets the children with data be deleted, except for those that have Retain.
+func AllDisposable(children []client.Object) (result []client.Object) {
 	for _, child := range children {
 		if isRetained := reflect.DeepEqual(child, keep.With(child, keep.Retain)); !isRetained {
-			child = disposable(child)
+			child = Disposable(child)
 		}
 		result = append(result, child)
 	}
 	return result
 }
 
-func clone[T client.Object](obj T) T { return obj.DeepCopyObject().(T) }
+func Clone[T client.Object](obj T) T { return obj.DeepCopyObject().(T) }
 
-func siteNamed(name string) *Site { return &Site{ObjectMeta: named(name)} }
+func SiteNamed(name string) *Site { return &Site{ObjectMeta: Named(name)} }
 
-func secretNamed(name string) *corev1.Secret { return &corev1.Secret{ObjectMeta: named(name)} }
+func SecretNamed(name string) *corev1.Secret { return &corev1.Secret{ObjectMeta: Named(name)} }
 
-func serviceNamed(name string) *corev1.Service { return &corev1.Service{ObjectMeta: named(name)} }
+func ServiceNamed(name string) *corev1.Service { return &corev1.Service{ObjectMeta: Named(name)} }
 
-func configMap(name string) *corev1.ConfigMap { return &corev1.ConfigMap{ObjectMeta: named(name)} }
+func ConfigMap(name string) *corev1.ConfigMap { return &corev1.ConfigMap{ObjectMeta: Named(name)} }
 
-func configMapWithText(name, text string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: named(name), Data: map[string]string{"text": text}}
+func ConfigMapWithText(name, text string) *corev1.ConfigMap {
+	return &corev1.ConfigMap{ObjectMeta: Named(name), Data: map[string]string{"text": text}}
 }
 
-func namespaceNamed(name string) *corev1.Namespace {
+func NamespaceNamed(name string) *corev1.Namespace {
 	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
 }
 
-func clusterScopedOwner() *corev1.Node {
+func ClusterScopedOwner() *corev1.Node {
 	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner"}}
 }
 
-// teamNamespace returns the Namespace "team". It does not contain the Site.
-func teamNamespace() *corev1.Namespace { return namespaceNamed("team") }
+// TeamNamespace returns the Namespace "team". It does not contain the Site.
+func TeamNamespace() *corev1.Namespace { return NamespaceNamed("team") }
 
-// teamPVC returns the PVC "data" in teamNamespace.
-func teamPVC() *corev1.PersistentVolumeClaim { return newPVC("team", "data", "1Gi") }
+// TeamPVC returns the PVC "data" in TeamNamespace.
+func TeamPVC() *corev1.PersistentVolumeClaim { return NewPVC("team", "data", "1Gi") }
 
-func newPVC(namespace, name, size string) *corev1.PersistentVolumeClaim {
+func NewPVC(namespace, name, size string) *corev1.PersistentVolumeClaim {
 	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
 	pvc.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 	pvc.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(size)}
 	return pvc
 }
 
-func podTemplate(image string) corev1.PodTemplateSpec {
+func PodTemplate(image string) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "db"}},
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: image}}},
 	}
 }
 
-// dbStatefulSet returns the StatefulSet "db", with the claim templates "data" and "log".
-func dbStatefulSet(volumeSize string) *appsv1.StatefulSet {
-	return &appsv1.StatefulSet{ObjectMeta: named("db"), Spec: appsv1.StatefulSetSpec{
+// DbStatefulSet returns the StatefulSet "db", with the claim templates "data" and "log".
+func DbStatefulSet(volumeSize string) *appsv1.StatefulSet {
+	return &appsv1.StatefulSet{ObjectMeta: Named("db"), Spec: appsv1.StatefulSetSpec{
 		Replicas: new(int32(2)),
 		Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}},
-		Template: podTemplate("db"),
+		Template: PodTemplate("db"),
 		VolumeClaimTemplates: []corev1.PersistentVolumeClaim{
-			*newPVC("", "data", volumeSize), *newPVC("", "log", volumeSize),
+			*NewPVC("", "data", volumeSize), *NewPVC("", "log", volumeSize),
 		},
 	}}
 }
 
-// fromJSONFields parses the fields of a JSON object, which are given without the outer braces.
-func fromJSONFields(t *testing.T, content string) *unstructured.Unstructured {
+// FromJSONFields parses the fields of a JSON object, which are given without the outer braces.
+func FromJSONFields(t *testing.T, content string) *unstructured.Unstructured {
 	t.Helper()
 	obj := &unstructured.Unstructured{}
-	must(t, json.Unmarshal([]byte("{"+content+"}"), &obj.Object))
+	Must(t, json.Unmarshal([]byte("{"+content+"}"), &obj.Object))
 	return obj
 }

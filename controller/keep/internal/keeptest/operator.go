@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package keeptest
 
 import (
 	"context"
@@ -31,7 +31,7 @@ import (
 // This file runs real managers and controllers against an API server in memory. Use its helpers in
 // a synctest bubble.
 
-var siteKind = schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"}
+var SiteKind = schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"}
 
 // SiteList is the list type that a cache needs to watch Sites.
 type SiteList struct {
@@ -44,70 +44,70 @@ func (l *SiteList) DeepCopyObject() runtime.Object {
 	copied := *l
 	copied.Items = nil
 	for i := range l.Items {
-		copied.Items = append(copied.Items, *clone(&l.Items[i]))
+		copied.Items = append(copied.Items, *Clone(&l.Items[i]))
 	}
 	return &copied
 }
 
-// newQuietManager returns a manager that neither logs nor serves metrics.
-func newQuietManager(t *testing.T, server *servertest.Server, options manager.Options) manager.Manager {
+// NewQuietManager returns a manager that neither logs nor serves metrics.
+func NewQuietManager(t *testing.T, server *servertest.Server, options manager.Options) manager.Manager {
 	options.Logger = logr.Discard().WithName("quiet")
 	options.Metrics = metricsserver.Options{BindAddress: "0"}
 	mgr, err := manager.New(server.Config(), options)
-	must(t, err)
+	Must(t, err)
 	return mgr
 }
 
-// newSiteManager returns a manager for a new server that serves Sites.
-func newSiteManager(t *testing.T, defaults config.Controller) manager.Manager {
-	scheme := newScheme()
-	scheme.AddKnownTypes(siteKind.GroupVersion(), &SiteList{})
-	metav1.AddToGroupVersion(scheme, siteKind.GroupVersion())
-	server := servertest.New(servertest.Resource{Name: "sites", Kind: siteKind})
-	return newQuietManager(t, server, manager.Options{Scheme: scheme, Controller: defaults})
+// NewSiteManager returns a manager for a new server that serves Sites.
+func NewSiteManager(t *testing.T, defaults config.Controller) manager.Manager {
+	scheme := NewScheme()
+	scheme.AddKnownTypes(SiteKind.GroupVersion(), &SiteList{})
+	metav1.AddToGroupVersion(scheme, SiteKind.GroupVersion())
+	server := servertest.New(servertest.Resource{Name: "sites", Kind: SiteKind})
+	return NewQuietManager(t, server, manager.Options{Scheme: scheme, Controller: defaults})
 }
 
-// siteOperator runs a controller that reads a Site and passes it to keep.Status.
-type siteOperator struct {
+// SiteOperator runs a controller that reads a Site and passes it to keep.Status.
+type SiteOperator struct {
 	client.Client // the manager's client, set by start
 
-	debugPage  *debugpage.Page
-	reconciles atomic.Int32 // since the last call of wantReconciles
-	afterRead  func(*Site)  // optional; may change what a reconcile has read
+	DebugPage  *debugpage.Page
+	Reconciles atomic.Int32 // since the last call of WantReconciles
+	AfterRead  func(*Site)  // optional; may change what a reconcile has read
 }
 
-// start creates the Site "blog", and reconciles all Sites with work until the test ends.
-func (o *siteOperator) start(t *testing.T, work siteWork, options ...builder.ForOption) {
-	o.debugPage = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
-	mgr := newSiteManager(t, config.Controller{DebugPage: o.debugPage})
+// Start creates the Site "blog", and reconciles all Sites with work until the test ends.
+func (o *SiteOperator) Start(t *testing.T, work SiteWork, options ...builder.ForOption) {
+	o.DebugPage = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+	mgr := NewSiteManager(t, config.Controller{DebugPage: o.DebugPage})
 	o.Client = mgr.GetClient()
 
 	reconciler := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-		o.reconciles.Add(1)
+		o.Reconciles.Add(1)
 		var site Site
 		expect.ErrorIs(t, "get the Site", o.Get(ctx, req.NamespacedName, &site), nil)
-		if o.afterRead != nil {
-			o.afterRead(&site)
+		if o.AfterRead != nil {
+			o.AfterRead(&site)
 		}
 		return keep.Status(ctx, o.Client, &site, work)
 	})
-	must(t, builder.ControllerManagedBy(mgr).For(&Site{}, options...).TrackReads().Complete(reconciler))
+	Must(t, builder.ControllerManagedBy(mgr).For(&Site{}, options...).TrackReads().Complete(reconciler))
 
-	must(t, o.Create(t.Context(), siteNamed("blog")))
-	runUntilTestEnds(t, mgr.Start)
+	Must(t, o.Create(t.Context(), SiteNamed("blog")))
+	RunUntilTestEnds(t, mgr.Start)
 }
 
-// getBlog reads the Site "blog".
-func (o *siteOperator) getBlog(t *testing.T) *Site {
-	site := siteNamed("blog")
-	reload(t, o, site)
+// GetBlog reads the Site "blog".
+func (o *SiteOperator) GetBlog(t *testing.T) *Site {
+	site := SiteNamed("blog")
+	Reload(t, o, site)
 	return site
 }
 
-// wantReconciles lets period pass, and checks the number of reconciles since the previous check.
-func (o *siteOperator) wantReconciles(t *testing.T, want int32, period time.Duration) {
+// WantReconciles lets period pass, and checks the number of reconciles since the previous check.
+func (o *SiteOperator) WantReconciles(t *testing.T, want int32, period time.Duration) {
 	t.Helper()
 	time.Sleep(period)
 	synctest.Wait()
-	expect.Equal(t, fmt.Sprint("reconciles within ", period), o.reconciles.Swap(0), want)
+	expect.Equal(t, fmt.Sprint("reconciles within ", period), o.Reconciles.Swap(0), want)
 }

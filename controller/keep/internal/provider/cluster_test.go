@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package provider_test
 
 import (
 	"fmt"
@@ -9,119 +9,120 @@ import (
 	"testing/synctest"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // In these tests, operators in several clusters look for the same mailbox at one provider.
 
 // otherCluster returns an operator that shares the provider of m, in a cluster with the given ID.
-func (m *mailOperator) otherCluster(id string) *mailOperator {
-	other := newMailOperator(m.t, m.host)
-	other.cluster = &keep.ClusterID{Override: id}
+func otherCluster(m *keeptest.MailOperator, id string) *keeptest.MailOperator {
+	other := keeptest.NewMailOperator(m.T, m.Host)
+	other.Cluster = &keep.ClusterID{Override: id}
 	return other
 }
 
-func (m *mailOperator) wantTag(want string) {
-	m.t.Helper()
-	expect.Equal(m.t, "tag of the mailbox", m.host.mailboxes["main/blog"].tag, want)
+func wantTag(m *keeptest.MailOperator, want string) {
+	m.T.Helper()
+	expect.Equal(m.T, "tag of the mailbox", m.Host.Mailboxes["main/blog"].Tag, want)
 }
 
-func (m *mailOperator) kubeSystemUID() string {
-	return string(m.reload(namespaceNamed("kube-system")).GetUID())
+func kubeSystemUID(m *keeptest.MailOperator) string {
+	return string(m.Reload(keeptest.NamespaceNamed("kube-system")).GetUID())
 }
 
 func TestSecondClusterNeitherWritesNorDeletes(t *testing.T) {
 	for _, isRestored := range []bool{false, true} {
-		runInBubble(t, fmt.Sprint("restored=", isRestored), func(t *testing.T) {
-			production := newMailOperator(t, nil)
-			production.wantReason("Reconciled")
-			drill := production.otherCluster("drill")
+		keeptest.RunInBubble(t, fmt.Sprint("restored=", isRestored), func(t *testing.T) {
+			production := keeptest.NewMailOperator(t, nil)
+			production.WantReason("Reconciled")
+			drill := otherCluster(production, "drill")
 			if isRestored {
-				drill.restore(production.site, "blog")
+				drill.Restore(production.Site, "blog")
 			}
 
-			drill.wantReason("OtherCluster")
-			drill.startDeletingSite()
-			drill.wantDeletionEnds(1)
+			drill.WantReason("OtherCluster")
+			drill.StartDeletingSite()
+			drill.WantDeletionEnds(1)
 
-			expect.Equal(t, "events", drill.events, []string{"OtherCluster"})
-			production.wantTag(production.kubeSystemUID())
-			production.wantReason("Reconciled")
+			expect.Equal(t, "events", drill.Events, []string{"OtherCluster"})
+			wantTag(production, kubeSystemUID(production))
+			production.WantReason("Reconciled")
 		})
 	}
 }
 
 func TestPersonMovesAResource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := newMailOperator(t, nil)
-		old.wantReason("Reconciled")
-		next := old.otherCluster("next")
-		next.runCommandIn(next.wantReason("OtherCluster"))
+		old := keeptest.NewMailOperator(t, nil)
+		old.WantReason("Reconciled")
+		next := otherCluster(old, "next")
+		next.RunCommandIn(next.WantReason("OtherCluster"))
 
 		// The request names both clusters, so a third one that gets a copy of it takes nothing.
-		third := old.otherCluster("third")
-		third.restore(next.site, "blog")
-		third.wantReason("OtherCluster")
+		third := otherCluster(old, "third")
+		third.Restore(next.Site, "blog")
+		third.WantReason("OtherCluster")
 
-		next.wantReason("Reconciled")
-		next.wantTag("next")
+		next.WantReason("Reconciled")
+		wantTag(next, "next")
 
 		// The first request does not undo a move back.
-		old.runCommandIn(old.wantReason("OtherCluster"))
-		old.wantReason("Reconciled")
-		next.wantReason("OtherCluster")
-		expect.Equal(t, "creations", old.host.creations, 1)
+		old.RunCommandIn(old.WantReason("OtherCluster"))
+		old.WantReason("Reconciled")
+		next.WantReason("OtherCluster")
+		expect.Equal(t, "creations", old.Host.Creations, 1)
 	})
 }
 
 // The first cluster does not wait for a resource that it has lost to another, however new it is.
 func TestDeletionAfterAMoveDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := newMailOperator(t, nil)
-		old.wantReason("Reconciled")
-		next := old.otherCluster("next")
-		next.runCommandIn(next.wantReason("OtherCluster"))
-		next.wantReason("Reconciled")
+		old := keeptest.NewMailOperator(t, nil)
+		old.WantReason("Reconciled")
+		next := otherCluster(old, "next")
+		next.RunCommandIn(next.WantReason("OtherCluster"))
+		next.WantReason("Reconciled")
 
-		old.startDeletingSite()
-		old.wantDeletionEnds(1)
+		old.StartDeletingSite()
+		old.WantDeletionEnds(1)
 	})
 }
 
 func TestResourceWithoutATagIsClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMailOperator(t, nil)
-		m.plain = true
-		m.wantReason("Reconciled")
-		m.plain = false
+		m := keeptest.NewMailOperator(t, nil)
+		m.Plain = true
+		m.WantReason("Reconciled")
+		m.Plain = false
 
 		// Ready waits until the provider shows the tag, unless the check is turned off.
-		m.host.dropsTags = true
-		expect.Contains(t, "message", m.wantReason("Claiming"), "--cluster-id=none")
-		m.cluster.Override = "none"
-		m.wantReason("Reconciled")
+		m.Host.DropsTags = true
+		expect.Contains(t, "message", m.WantReason("Claiming"), "--cluster-id=none")
+		m.Cluster.Override = "none"
+		m.WantReason("Reconciled")
 
-		m.host.dropsTags, m.cluster.Override = false, ""
-		m.wantReason("Reconciled")
-		m.wantTag(m.kubeSystemUID())
+		m.Host.DropsTags, m.Cluster.Override = false, ""
+		m.WantReason("Reconciled")
+		wantTag(m, kubeSystemUID(m))
 	})
 }
 
 func TestUnknownClusterCreatesAndDeletesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMailOperator(t, nil)
-		m.failRequest("live get Namespace kube-system", errDenied)
-		expect.Contains(t, "message", m.wantReason("ClusterUnknown"), "--cluster-id")
-		expect.Equal(t, "creations", m.host.creations, 0)
+		m := keeptest.NewMailOperator(t, nil)
+		m.FailRequest("live get Namespace kube-system", keeptest.ErrDenied)
+		expect.Contains(t, "message", m.WantReason("ClusterUnknown"), "--cluster-id")
+		expect.Equal(t, "creations", m.Host.Creations, 0)
 
-		m.cluster.Override = "mine"
-		m.wantReason("Reconciled")
-		m.wantTag("mine")
+		m.Cluster.Override = "mine"
+		m.WantReason("Reconciled")
+		wantTag(m, "mine")
 
-		m.cluster.Override = ""
-		m.startDeletingSite()
-		m.wantReason("ClusterUnknown")
-		m.retain = true
-		m.wantDeletionEnds(1)
+		m.Cluster.Override = ""
+		m.StartDeletingSite()
+		m.WantReason("ClusterUnknown")
+		m.Retain = true
+		m.WantDeletionEnds(1)
 	})
 }

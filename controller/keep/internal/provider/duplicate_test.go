@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package provider_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -43,7 +44,7 @@ func newTwins(t *testing.T, seesAll bool) (east, west twin) {
 		e := &p.external
 		e.NoCluster, e.Cluster = false, &keep.ClusterID{Override: cluster}
 		e.ClusterOf = func(tag *string) string { return *tag }
-		e.Claim = func(context.Context, *string, string) error { return errTimeout }
+		e.Claim = func(context.Context, *string, string) error { return keeptest.ErrTimeout }
 		e.Find = func() (*string, error) {
 			matches, err := host.findAll(t.Context())
 			return append(matches, nil)[0], err
@@ -64,7 +65,7 @@ func newTwins(t *testing.T, seesAll bool) (east, west twin) {
 
 func (w twin) wantDeletion(reason string) {
 	w.t.Helper()
-	w.wantReconcile(reason, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+	w.wantReconcile(reason, func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 		return reconcile.Result{}, w.external.Delete(ctx, w.client, site, func(found *string) error {
 			expect.Equal(w.t, "deleted resource", *found, w.external.Cluster.Override)
 			w.host.resources = slices.DeleteFunc(w.host.resources, func(tag *string) bool { return tag == found })
@@ -75,14 +76,14 @@ func (w twin) wantDeletion(reason string) {
 
 func TestTwinsStallAndLeaveNothing(t *testing.T) {
 	for _, westGoesFirst := range []bool{false, true} {
-		runInBubble(t, fmt.Sprint("westGoesFirst=", westGoesFirst), func(t *testing.T) {
+		keeptest.RunInBubble(t, fmt.Sprint("westGoesFirst=", westGoesFirst), func(t *testing.T) {
 			first, second := newTwins(t, true)
 			if westGoesFirst {
 				first, second = second, first
 			}
 			for _, w := range []twin{first, second} {
 				w.wantEnsure("Duplicate", totalCreations(1))
-				expect.Contains(t, "message", readyCondition(w.site).Message, "id-east (cluster east), id-west (cluster west)")
+				expect.Contains(t, "message", keeptest.ReadyCondition(w.site).Message, "id-east (cluster east), id-west (cluster west)")
 			}
 
 			first.wantDeletion("Reconciled")
@@ -95,7 +96,7 @@ func TestTwinsStallAndLeaveNothing(t *testing.T) {
 
 func TestTwinWaitsForItsHiddenCreation(t *testing.T) {
 	for _, appears := range []bool{true, false} {
-		runInBubble(t, fmt.Sprint("appears=", appears), func(t *testing.T) {
+		keeptest.RunInBubble(t, fmt.Sprint("appears=", appears), func(t *testing.T) {
 			_, west := newTwins(t, true)
 			west.host.hidden = []string{"west"}
 			west.wantDeletion("Creating")
@@ -120,7 +121,7 @@ func TestTwinBehindTheFirstMatchIsNotLeaked(t *testing.T) {
 		west.wantDeletion("Creating")
 		sleepPastCreateWait()
 		west.wantDeletion("NotShown")
-		expect.Contains(t, "message", readyCondition(west.site).Message, "give the resource up")
+		expect.Contains(t, "message", keeptest.ReadyCondition(west.site).Message, "give the resource up")
 
 		east.wantDeletion("Reconciled")
 		west.wantDeletion("Reconciled")

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package provider_test
 
 import (
 	"context"
@@ -14,27 +14,20 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// createWait is how long the fake provider may take to show a new record.
-const createWait = 5 * time.Minute
-
 // sleepPastCreateWait advances the clock to where External trusts a lookup that finds nothing.
-func sleepPastCreateWait() { time.Sleep(createWait + time.Second) }
-
-var (
-	errRateLimit = errors.New("429") // proves that the provider has done nothing
-	errBadToken  = errors.New("401") // lasts until a person fixes the credentials
-)
+func sleepPastCreateWait() { time.Sleep(keeptest.CreateWait + time.Second) }
 
 // providerFixture is a fake DNS provider, and a Site that manages one record there with External.
 // Use it in a synctest bubble.
 type providerFixture struct {
 	t        *testing.T
 	client   client.Client
-	site     *Site
+	site     *keeptest.Site
 	external keep.External[string]
 
 	recordVisible        bool // whether a lookup finds the record
@@ -45,15 +38,15 @@ type providerFixture struct {
 
 func newProviderFixture(t *testing.T) *providerFixture {
 	p := &providerFixture{t: t}
-	p.client, p.site = newSite()
+	p.client, p.site = keeptest.NewSite()
 	p.external = keep.External[string]{
 		Condition:   "RecordCreated",
 		NoPlace:     true,
 		NoCluster:   true,
 		Find:        p.findRecord,
-		CreateWait:  createWait,
-		DidNothing:  func(err error) bool { return errors.Is(err, errRateLimit) },
-		NeedsPerson: func(err error) bool { return errors.Is(err, errBadToken) },
+		CreateWait:  keeptest.CreateWait,
+		DidNothing:  func(err error) bool { return errors.Is(err, keeptest.ErrRateLimit) },
+		NeedsPerson: func(err error) bool { return errors.Is(err, keeptest.ErrBadToken) },
 	}
 	return p
 }
@@ -68,8 +61,8 @@ func (p *providerFixture) findRecord() (*string, error) {
 // createRecord also checks that External has stored its intent, so that a crash would leave a
 // trace.
 func (p *providerFixture) createRecord() error {
-	stored := siteNamed(p.site.Name)
-	reload(p.t, p.client, stored)
+	stored := keeptest.SiteNamed(p.site.Name)
+	keeptest.Reload(p.t, p.client, stored)
 	if !meta.IsStatusConditionPresentAndEqual(stored.Status.Conditions, "RecordCreated", "Unknown") {
 		p.t.Errorf("at the creation, got %+v, want RecordCreated=Unknown", stored.Status.Conditions)
 	}
@@ -94,7 +87,7 @@ type (
 // wantEnsure runs a reconcile that calls Ensure, and checks the reason of the Ready condition.
 func (p *providerFixture) wantEnsure(reason string, want totalCreations) reconcile.Result {
 	p.t.Helper()
-	result := p.wantReconcile(reason, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+	result := p.wantReconcile(reason, func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 		record, err := p.external.Ensure(ctx, p.client, site, p.createRecord)
 		expect.Equal(p.t, fmt.Sprintf("Ensure returns a record (error: %v)", err), record != nil, err == nil)
 		return reconcile.Result{}, err
@@ -106,7 +99,7 @@ func (p *providerFixture) wantEnsure(reason string, want totalCreations) reconci
 // wantDelete is like wantEnsure for Delete. It asks for a long delay, which a poll must shorten.
 func (p *providerFixture) wantDelete(reason string, want totalDeletions) reconcile.Result {
 	p.t.Helper()
-	result := p.wantReconcile(reason, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+	result := p.wantReconcile(reason, func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 		err := p.external.Delete(ctx, p.client, site, p.deleteRecord)
 		return reconcile.Result{RequeueAfter: time.Hour}, err
 	})
@@ -114,13 +107,13 @@ func (p *providerFixture) wantDelete(reason string, want totalDeletions) reconci
 	return result
 }
 
-func (p *providerFixture) wantReconcile(reason string, work siteWork) reconcile.Result {
+func (p *providerFixture) wantReconcile(reason string, work keeptest.SiteWork) reconcile.Result {
 	p.t.Helper()
-	reload(p.t, p.client, p.site)
+	keeptest.Reload(p.t, p.client, p.site)
 
 	result, err := keep.Status(p.t.Context(), p.client, p.site, work)
 
-	if ready := readyCondition(p.site); ready.Reason != reason {
+	if ready := keeptest.ReadyCondition(p.site); ready.Reason != reason {
 		p.t.Errorf("got the reason %s, want %s (message %q, error %v)", ready.Reason, reason, ready.Message, err)
 	}
 	return result

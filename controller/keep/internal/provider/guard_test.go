@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package provider_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -22,55 +23,43 @@ import (
 // These tests check that External stays safe if others interfere with its annotations, if a request
 // fails at a bad moment, and if the program has left out a safeguard.
 
-const removeAnnotations = `{"metadata":{"annotations":null}}`
-
-// denyAnnotations makes the operator's patches of the Site's annotations fail, as a policy would.
-func (f *fixture) denyAnnotations() {
-	f.hooks["patch Site "+f.site.Name] = func() error {
-		if strings.Contains(f.lastBody["patch"], `"annotations"`) {
-			return errDenied
-		}
-		return nil
-	}
-}
-
 // loseMailbox removes the mailbox at the provider, and returns the message of the resulting stall.
-func (m *mailOperator) loseMailbox() string {
-	m.t.Helper()
-	clear(m.host.mailboxes)
+func loseMailbox(m *keeptest.MailOperator) string {
+	m.T.Helper()
+	clear(m.Host.Mailboxes)
 	sleepPastCreateWait()
-	return m.wantReason("Lost")
+	return m.WantReason("Lost")
 }
 
 // Each case repeats the command after it has had its effect, as a tool that applies git would.
 func TestForgetFitsOneLoss(t *testing.T) {
-	sequels := map[string]func(m *mailOperator, command string){
-		"a later loss": func(m *mailOperator, command string) {
-			m.loseMailbox()
-			m.runCommandIn(command)
-			m.wantReason("Lost")
+	sequels := map[string]func(m *keeptest.MailOperator, command string){
+		"a later loss": func(m *keeptest.MailOperator, command string) {
+			loseMailbox(m)
+			m.RunCommandIn(command)
+			m.WantReason("Lost")
 		},
-		"a deletion": func(m *mailOperator, _ string) {
-			m.startDeletingSite()
-			m.wantDeletionEnds(0)
+		"a deletion": func(m *keeptest.MailOperator, _ string) {
+			m.StartDeletingSite()
+			m.WantDeletionEnds(0)
 		},
-		"a restore without the resource": func(m *mailOperator, _ string) {
-			m.restore(m.site, "blog")
-			m.loseMailbox()
+		"a restore without the resource": func(m *keeptest.MailOperator, _ string) {
+			m.Restore(m.Site, "blog")
+			loseMailbox(m)
 		},
 	}
 	for name, sequel := range sequels {
 		t.Run(name, func(t *testing.T) {
-			runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-				m.wantReason("Reconciled")
-				command := m.loseMailbox()
+			keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+				m.WantReason("Reconciled")
+				command := loseMailbox(m)
 				for range 2 {
-					m.runCommandIn(command)
-					m.wantReason("Reconciled")
+					m.RunCommandIn(command)
+					m.WantReason("Reconciled")
 				}
 
 				sequel(m, command)
-				expect.Equal(t, "creations", m.host.creations, 2)
+				expect.Equal(t, "creations", m.Host.Creations, 2)
 			})
 		})
 	}
@@ -79,135 +68,135 @@ func TestForgetFitsOneLoss(t *testing.T) {
 // A person gives up a resource, which then turns up again.
 func TestForgetEndsWithTheLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMailOperator(t, nil)
-		m.wantReason("Reconciled")
+		m := keeptest.NewMailOperator(t, nil)
+		m.WantReason("Reconciled")
 		sleepPastCreateWait()
-		m.setToken("other-1")
-		m.runCommandIn(m.wantReason("Lost"))
+		m.SetToken("other-1")
+		m.RunCommandIn(m.WantReason("Lost"))
 
-		m.setToken("main-2")
-		m.wantReason("Reconciled")
-		m.startDeletingSite()
-		m.wantDeletionEnds(0)
+		m.SetToken("main-2")
+		m.WantReason("Reconciled")
+		m.StartDeletingSite()
+		m.WantDeletionEnds(0)
 	})
 }
 
 // The word forget, which 0.24.0 has told people to store, still protects a resource, but is no longer
 // a permission to replace it.
 func TestBareForget(t *testing.T) {
-	start := func(t *testing.T) *mailOperator {
-		m := newMailOperator(t, nil)
-		m.wantReason("Reconciled")
-		m.annotate(recordAnnotation, "forget")
+	start := func(t *testing.T) *keeptest.MailOperator {
+		m := keeptest.NewMailOperator(t, nil)
+		m.WantReason("Reconciled")
+		m.Annotate(keeptest.RecordAnnotation, "forget")
 		return m
 	}
 
-	runInBubble(t, "one event asks for its removal", func(t *testing.T) {
+	keeptest.RunInBubble(t, "one event asks for its removal", func(t *testing.T) {
 		m := start(t)
-		m.wantReason("Reconciled")
-		m.wantReason("Reconciled")
-		expect.Equal(t, "events", m.events, []string{"Forgotten"})
-		m.wantLogged("remove that annotation")
+		m.WantReason("Reconciled")
+		m.WantReason("Reconciled")
+		expect.Equal(t, "events", m.Events, []string{"Forgotten"})
+		m.WantLogged("remove that annotation")
 	})
-	runInBubble(t, "a resource that is switched off stays", func(t *testing.T) {
+	keeptest.RunInBubble(t, "a resource that is switched off stays", func(t *testing.T) {
 		m := start(t)
-		e, _ := m.external(m.reload(secretNamed("token")).(*corev1.Secret))
-		must(t, e.Delete(m.ctx, m.fixture, m.site, func(*mailbox) error { return errors.New("it was deleted") }))
+		e, _ := m.External(m.Reload(keeptest.SecretNamed("token")).(*corev1.Secret))
+		keeptest.Must(t, e.Delete(m.Context, m.Fixture, m.Site, func(*keeptest.Mailbox) error { return errors.New("it was deleted") }))
 	})
-	runInBubble(t, "a lost resource needs the new command", func(t *testing.T) {
+	keeptest.RunInBubble(t, "a lost resource needs the new command", func(t *testing.T) {
 		m := start(t)
-		m.loseMailbox()
-		m.restore(m.site, "blog")
-		m.runCommandIn(m.wantReason("Lost"))
-		m.wantReason("Reconciled")
+		loseMailbox(m)
+		m.Restore(m.Site, "blog")
+		m.RunCommandIn(m.WantReason("Lost"))
+		m.WantReason("Reconciled")
 
 		// The word did not apply to the new resource.
-		m.startDeletingSite()
-		m.wantDeletionEnds(0)
+		m.StartDeletingSite()
+		m.WantDeletionEnds(0)
 	})
 }
 
 // A single loss of the annotation, as with kubectl replace, is no fight, even for a new object.
 func TestReplacedObjectGetsItsRecordBack(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-		m.wantReason("Reconciled")
-		want := m.site.Annotations[recordAnnotation]
-		m.patchAsUser(m.site, removeAnnotations)
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+		m.WantReason("Reconciled")
+		want := m.Site.Annotations[keeptest.RecordAnnotation]
+		m.PatchAsUser(m.Site, keeptest.RemoveAnnotations)
 
-		m.wantReason("Reconciled")
-		expect.Equal(t, "the annotation", m.site.Annotations[recordAnnotation], want)
+		m.WantReason("Reconciled")
+		expect.Equal(t, "the annotation", m.Site.Annotations[keeptest.RecordAnnotation], want)
 	})
 }
 
 // A parent may undo the annotation before the next write, which then fails with a conflict.
 func TestFastParentDoesNotHoldUpACreation(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-		m.onRequest("status Site blog", func() error {
-			if m.site.Annotations[recordAnnotation] != "" {
-				m.patchAsUser(clone(m.site), removeAnnotations)
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+		m.OnRequest("status Site blog", func() error {
+			if m.Site.Annotations[keeptest.RecordAnnotation] != "" {
+				m.PatchAsUser(keeptest.Clone(m.Site), keeptest.RemoveAnnotations)
 			}
 			return nil
 		})
 
-		wantError(t, m.reconcile(), "object was modified")
-		m.wantReason("Reconciled")
+		keeptest.WantError(t, m.Reconcile(), "object was modified")
+		m.WantReason("Reconciled")
 	})
 }
 
 func TestOverwrittenRecordStartsNoFight(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
 		for range 2 {
-			m.wantReason("Reconciled")
-			m.patchAsUser(m.site, removeAnnotations)
+			m.WantReason("Reconciled")
+			m.PatchAsUser(m.Site, keeptest.RemoveAnnotations)
 		}
-		before := clone(m.site)
+		before := keeptest.Clone(m.Site)
 
 		for range 3 {
-			m.wantReason("Reconciled")
+			m.WantReason("Reconciled")
 		}
-		m.wantUnchanged(before)
-		expect.Equal(t, "log lines", strings.Count(m.logged, "overwritten an annotation"), 1)
+		m.WantUnchanged(before)
+		expect.Equal(t, "log lines", strings.Count(m.Logged, "overwritten an annotation"), 1)
 
 		time.Sleep(time.Hour + time.Second)
-		m.wantReason("Reconciled")
-		expect.Equal(t, "annotations after an hour", len(m.site.Annotations), 1)
+		m.WantReason("Reconciled")
+		expect.Equal(t, "annotations after an hour", len(m.Site.Annotations), 1)
 	})
 }
 
 // The Secret goes as soon as it is released, and a conflict then forces a second reconcile.
 func TestDeniedAnnotationsBlockNothing(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-		m.denyAnnotations()
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+		m.DenyAnnotations()
 		for range 3 {
-			m.wantReason("Reconciled")
+			m.WantReason("Reconciled")
 		}
-		expect.Equal(t, "log lines", strings.Count(m.logged, "annotation was denied"), 1)
+		expect.Equal(t, "log lines", strings.Count(m.Logged, "annotation was denied"), 1)
 
-		m.deleteAsUser(secretNamed("token"))
-		m.startDeletingSite()
-		m.beforeNext("patch Secret token", func() { m.patchAsUser(clone(m.site), `{"metadata":{"labels":{"a":"b"}}}`) })
-		wantConflict(t, m.reconcile())
-		m.wantGone(secretNamed("token"))
-		m.wantDeletionEnds(0)
+		m.DeleteAsUser(keeptest.SecretNamed("token"))
+		m.StartDeletingSite()
+		m.BeforeNext("patch Secret token", func() { m.PatchAsUser(keeptest.Clone(m.Site), `{"metadata":{"labels":{"a":"b"}}}`) })
+		keeptest.WantConflict(t, m.Reconcile())
+		m.WantGone(keeptest.SecretNamed("token"))
+		m.WantDeletionEnds(0)
 	})
 }
 
 // A request to move the resource that stayed in place would undo a later move back.
 func TestAdoptionIsAlwaysRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := newMailOperator(t, nil)
-		old.wantReason("Reconciled")
-		next := old.otherCluster("next")
-		command := next.wantReason("OtherCluster")
+		old := keeptest.NewMailOperator(t, nil)
+		old.WantReason("Reconciled")
+		next := otherCluster(old, "next")
+		command := next.WantReason("OtherCluster")
 		for range 2 {
-			next.runCommandIn(command)
-			next.wantReason("Reconciled")
-			expect.Equal(t, "the request", next.site.Annotations["adopt."+recordAnnotation], "")
+			next.RunCommandIn(command)
+			next.WantReason("Reconciled")
+			expect.Equal(t, "the request", next.Site.Annotations["adopt."+keeptest.RecordAnnotation], "")
 		}
 
-		next.runCommandIn(command)
-		next.denyAnnotations()
-		wantError(t, next.reconcile(), "denied")
+		next.RunCommandIn(command)
+		next.DenyAnnotations()
+		keeptest.WantError(t, next.Reconcile(), "denied")
 	})
 }
 
@@ -215,16 +204,16 @@ func TestAdoptionIsAlwaysRemoved(t *testing.T) {
 func TestUnconfirmedDeletionOfANewResourceWaits(t *testing.T) {
 	failures := map[string]func(*providerFixture){
 		"timeout": func(p *providerFixture) {
-			p.wantReconcile("Retrying", deleteWith(p, failWithTimeout))
+			p.wantReconcile("Retrying", deleteWith(p, keeptest.FailWithTimeout))
 		},
 		"crash": func(p *providerFixture) {
 			// Outside Status, nothing is stored after the request.
-			wantError(p.t, onlyError(deleteWith(p, failWithTimeout)(p.t.Context(), p.site)), "timeout")
+			keeptest.WantError(p.t, keeptest.OnlyError(deleteWith(p, keeptest.FailWithTimeout)(p.t.Context(), p.site)), "timeout")
 		},
 	}
 	for name, fail := range failures {
 		for _, isNew := range []bool{true, false} {
-			runInBubble(t, fmt.Sprintf("%s, new=%t", name, isNew), func(t *testing.T) {
+			keeptest.RunInBubble(t, fmt.Sprintf("%s, new=%t", name, isNew), func(t *testing.T) {
 				p := newProviderFixture(t)
 				p.wantEnsure("Reconciled", totalCreations(1))
 				if !isNew {
@@ -253,7 +242,7 @@ func TestUnconfirmedDeletionEndsWithCreateWait(t *testing.T) {
 		p := newProviderFixture(t)
 		p.external.CreateWait = 3 * time.Second
 		p.wantEnsure("Reconciled", totalCreations(1))
-		p.wantReconcile("Retrying", deleteWith(p, failWithTimeout))
+		p.wantReconcile("Retrying", deleteWith(p, keeptest.FailWithTimeout))
 		p.recordVisible = false
 
 		result := p.wantDelete("Deleting", totalDeletions(0))
@@ -264,21 +253,21 @@ func TestUnconfirmedDeletionEndsWithCreateWait(t *testing.T) {
 }
 
 // deleteWith returns work that calls Delete with remove.
-func deleteWith(p *providerFixture, remove func() error) siteWork {
-	return func(ctx context.Context, site *Site) (reconcile.Result, error) {
+func deleteWith(p *providerFixture, remove func() error) keeptest.SiteWork {
+	return func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 		return reconcile.Result{}, p.external.Delete(ctx, p.client, site, func(*string) error { return remove() })
 	}
 }
 
 // The provider has confirmed the deletion, but a conflict keeps that from being stored.
 func TestConfirmedDeletionDoesNotWaitAfterAConflict(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-		m.wantReason("Reconciled")
-		m.startDeletingSite()
-		m.onCleanUp = func() { m.patchAsUser(clone(m.site), `{"metadata":{"labels":{"a":"b"}}}`) }
-		wantConflict(t, m.reconcile())
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+		m.WantReason("Reconciled")
+		m.StartDeletingSite()
+		m.OnCleanUp = func() { m.PatchAsUser(keeptest.Clone(m.Site), `{"metadata":{"labels":{"a":"b"}}}`) }
+		keeptest.WantConflict(t, m.Reconcile())
 
-		m.wantDeletionEnds(0)
+		m.WantDeletionEnds(0)
 	})
 }
 
@@ -287,7 +276,7 @@ func TestUndeclaredPlaceOrClusterCreatesNothingNew(t *testing.T) {
 		"Place":   func(e *keep.External[string]) { e.NoPlace = false },
 		"Cluster": func(e *keep.External[string]) { e.NoCluster = false },
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
 			p := newProviderFixture(t)
 			omit(&p.external)
 			p.wantEnsure("NotConfigured", totalCreations(0))
@@ -300,25 +289,25 @@ func TestUndeclaredPlaceOrClusterCreatesNothingNew(t *testing.T) {
 // in a restore drill.
 func TestUndeclaredPlaceStopsNoExistingObject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMailOperator(t, nil)
-		m.plain, m.host.createErr = true, errTimeout
-		m.wantReason("Retrying")
+		m := keeptest.NewMailOperator(t, nil)
+		m.Plain, m.Host.CreateErr = true, keeptest.ErrTimeout
+		m.WantReason("Retrying")
 
-		m.undeclared, m.host.createErr = true, nil
+		m.Undeclared, m.Host.CreateErr = true, nil
 		sleepPastCreateWait()
-		m.wantReason("Reconciled")
+		m.WantReason("Reconciled")
 
-		clear(m.host.mailboxes)
+		clear(m.Host.Mailboxes)
 		sleepPastCreateWait()
-		m.recreate = true
-		m.wantReason("Reconciled")
+		m.Recreate = true
+		m.WantReason("Reconciled")
 
-		m.startDeletingSite()
-		expect.Contains(t, "message", m.wantReason("NotConfigured"), "sets Cluster or NoCluster")
-		expect.Equal(t, "mailboxes", len(m.host.mailboxes), 1)
+		m.StartDeletingSite()
+		expect.Contains(t, "message", m.WantReason("NotConfigured"), "sets Cluster or NoCluster")
+		expect.Equal(t, "mailboxes", len(m.Host.Mailboxes), 1)
 
-		m.undeclared = false
-		m.wantDeletionEnds(0)
+		m.Undeclared = false
+		m.WantDeletionEnds(0)
 	})
 }
 
@@ -333,7 +322,7 @@ func TestPrepareComesBeforeTheRecord(t *testing.T) {
 		prepareErr = nil
 		p.wantEnsure("Reconciled", totalCreations(1))
 
-		prepareErr = errTimeout
+		prepareErr = keeptest.ErrTimeout
 		p.wantEnsure("Reconciled", totalCreations(1))
 	})
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package provider_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -22,7 +23,7 @@ import (
 // run one reconcile that calls that method of External. They check the reason of the Ready
 // condition ("Reconciled" means success), and how many requests the provider has received in total.
 //
-// DidNothing is true for errRateLimit, and NeedsPerson for errBadToken. After errTimeout, it is
+// DidNothing is true for ErrRateLimit, and NeedsPerson for ErrBadToken. After ErrTimeout, it is
 // unknown whether the request will take effect.
 
 // Ensure and Delete are idempotent, and can alternate without a wait.
@@ -48,8 +49,8 @@ func TestExternalThingIsCreatedAndDeleted(t *testing.T) {
 // While a creation may still take effect, Ensure sends no second one, and Delete does not finish.
 func TestSlowCreationIsAwaited(t *testing.T) {
 	const poll = 10 * time.Second
-	for createErr, firstReason := range map[error]string{nil: "Creating", errTimeout: "Retrying"} {
-		runInBubble(t, fmt.Sprint("creation returns ", createErr), func(t *testing.T) {
+	for createErr, firstReason := range map[error]string{nil: "Creating", keeptest.ErrTimeout: "Retrying"} {
+		keeptest.RunInBubble(t, fmt.Sprint("creation returns ", createErr), func(t *testing.T) {
 			p := newProviderFixture(t)
 			p.asynchronous = true
 			p.createErr = createErr
@@ -64,7 +65,7 @@ func TestSlowCreationIsAwaited(t *testing.T) {
 				time.Sleep(1900 * time.Millisecond)
 				p.wantEnsure(firstReason, totalCreations(attempt))
 
-				time.Sleep(createWait - time.Millisecond)
+				time.Sleep(keeptest.CreateWait - time.Millisecond)
 				result := p.wantEnsure("Creating", totalCreations(attempt))
 				expect.Equal(t, "RequeueAfter while creating", result.RequeueAfter, poll)
 				p.wantDelete("Creating", totalDeletions(0))
@@ -90,11 +91,11 @@ func TestSlowCreationIsAwaited(t *testing.T) {
 func TestCreationThatNeverArrivesEndsTheDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProviderFixture(t)
-		p.createErr = errTimeout
+		p.createErr = keeptest.ErrTimeout
 		p.wantEnsure("Retrying", totalCreations(1))
 
 		p.wantEnsure("Creating", totalCreations(1))
-		if got := readyCondition(p.site).Message; !strings.HasSuffix(got, ": timeout") {
+		if got := keeptest.ReadyCondition(p.site).Message; !strings.HasSuffix(got, ": timeout") {
 			t.Errorf("got the message %q, want it to end with the timeout", got)
 		}
 
@@ -106,7 +107,7 @@ func TestCreationThatNeverArrivesEndsTheDeletion(t *testing.T) {
 func TestRefusedCreationIsSentAgainAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProviderFixture(t)
-		p.createErr = errRateLimit
+		p.createErr = keeptest.ErrRateLimit
 
 		p.wantEnsure("Retrying", totalCreations(1))
 		p.wantEnsure("Retrying", totalCreations(2))
@@ -124,9 +125,9 @@ func TestRefusedCreationIsSentAgainAtOnce(t *testing.T) {
 func TestRejectedCreationStaysStalled(t *testing.T) {
 	for reason, createErr := range map[string]error{
 		"NameTaken": keep.Stalled("NameTaken", "already exists"),
-		"Refused":   errBadToken,
+		"Refused":   keeptest.ErrBadToken,
 	} {
-		runInBubble(t, reason, func(t *testing.T) {
+		keeptest.RunInBubble(t, reason, func(t *testing.T) {
 			p := newProviderFixture(t)
 			p.createErr = createErr
 
@@ -144,26 +145,26 @@ func TestRejectedCreationStaysStalled(t *testing.T) {
 
 // A wait that a person might try to end says why it lasts, and until when.
 func TestWaitsNameTheirEnd(t *testing.T) {
-	endOfWait := func() string { return time.Now().Add(createWait + time.Second).UTC().Format(time.RFC3339) }
+	endOfWait := func() string { return time.Now().Add(keeptest.CreateWait + time.Second).UTC().Format(time.RFC3339) }
 
-	runInBubble(t, "a rejected creation", func(t *testing.T) {
+	keeptest.RunInBubble(t, "a rejected creation", func(t *testing.T) {
 		p, end := newProviderFixture(t), endOfWait()
-		p.createErr = errBadToken
+		p.createErr = keeptest.ErrBadToken
 		p.wantEnsure("Refused", totalCreations(1))
 
-		time.Sleep(createWait / 2)
+		time.Sleep(keeptest.CreateWait / 2)
 		p.wantEnsure("Refused", totalCreations(1))
-		expect.Contains(t, "message", readyCondition(p.site).Message, "not tried again before "+end)
+		expect.Contains(t, "message", keeptest.ReadyCondition(p.site).Message, "not tried again before "+end)
 	})
 
-	runInBubble(t, "a new resource that has disappeared", func(t *testing.T) {
+	keeptest.RunInBubble(t, "a new resource that has disappeared", func(t *testing.T) {
 		p, end := newProviderFixture(t), endOfWait()
 		p.wantEnsure("Reconciled", totalCreations(1))
 
-		time.Sleep(createWait / 2)
+		time.Sleep(keeptest.CreateWait / 2)
 		p.recordVisible = false
 		p.wantEnsure("Creating", totalCreations(1))
-		expect.Contains(t, "message", readyCondition(p.site).Message, "counts as gone only at "+end)
+		expect.Contains(t, "message", keeptest.ReadyCondition(p.site).Message, "counts as gone only at "+end)
 	})
 }
 
@@ -201,10 +202,10 @@ func TestResourceInAnotherAccount(t *testing.T) {
 		sleepPastCreateWait()
 
 		p.wantEnsure("Lost", totalCreations(1))
-		expect.Contains(t, "message", readyCondition(p.site).Message, "credentials or the name")
+		expect.Contains(t, "message", keeptest.ReadyCondition(p.site).Message, "credentials or the name")
 
 		var logged string
-		must(t, p.external.Delete(contextLoggingTo(t, &logged), p.client, p.site, p.deleteRecord))
+		keeptest.Must(t, p.external.Delete(keeptest.ContextLoggingTo(t, &logged), p.client, p.site, p.deleteRecord))
 		expect.Contains(t, "log", logged, "Deleted nothing")
 	})
 }
@@ -217,19 +218,19 @@ func TestResourceIsSwitchedOffAndOn(t *testing.T) {
 		wantRecreated bool
 	}{
 		"accepted":              {deleteErrs: []error{nil}, wantRecreated: true},
-		"failed":                {deleteErrs: []error{errTimeout}},
-		"failed twice":          {deleteErrs: []error{errTimeout, errTimeout}},
-		"refused":               {deleteErrs: []error{errRateLimit}},
-		"failed, then refused":  {deleteErrs: []error{errTimeout, errRateLimit}},
-		"failed, then accepted": {deleteErrs: []error{errTimeout, nil}, wantRecreated: true},
-		"accepted, then failed": {deleteErrs: []error{nil, errTimeout}, wantRecreated: true},
+		"failed":                {deleteErrs: []error{keeptest.ErrTimeout}},
+		"failed twice":          {deleteErrs: []error{keeptest.ErrTimeout, keeptest.ErrTimeout}},
+		"refused":               {deleteErrs: []error{keeptest.ErrRateLimit}},
+		"failed, then refused":  {deleteErrs: []error{keeptest.ErrTimeout, keeptest.ErrRateLimit}},
+		"failed, then accepted": {deleteErrs: []error{keeptest.ErrTimeout, nil}, wantRecreated: true},
+		"accepted, then failed": {deleteErrs: []error{nil, keeptest.ErrTimeout}, wantRecreated: true},
 	}
 	for name, tc := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
 			p := newProviderFixture(t)
 			p.wantEnsure("Reconciled", totalCreations(1))
 			for _, deleteErr := range tc.deleteErrs {
-				err := runInStatus(t.Context(), p.client, p.site, func(ctx context.Context) error {
+				err := keeptest.RunInStatus(t.Context(), p.client, p.site, func(ctx context.Context) error {
 					return p.external.Delete(ctx, p.client, p.site, func(*string) error { return deleteErr })
 				})
 				expect.ErrorIs(t, "switching off", err, deleteErr)
@@ -262,7 +263,7 @@ func TestRetainedThingIsAwaited(t *testing.T) {
 
 		// Once Ensure has seen the record, Delete needs no lookup.
 		p.wantEnsure("Reconciled", totalCreations(1))
-		p.findErr = errBadToken
+		p.findErr = keeptest.ErrBadToken
 		p.wantDelete("Reconciled", totalDeletions(0))
 	})
 }
@@ -270,12 +271,12 @@ func TestRetainedThingIsAwaited(t *testing.T) {
 func TestFailedLookupProvesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProviderFixture(t)
-		p.findErr = errRateLimit
+		p.findErr = keeptest.ErrRateLimit
 		p.wantEnsure("Retrying", totalCreations(0))
 		p.wantDelete("Retrying", totalDeletions(0))
 
 		// As an exception, a bad token does not block Delete if no creation was ever sent.
-		p.findErr = errBadToken
+		p.findErr = keeptest.ErrBadToken
 		p.wantDelete("Reconciled", totalDeletions(0))
 
 		// After a creation it does, even when CreateWait has passed.
@@ -283,20 +284,20 @@ func TestFailedLookupProvesNothing(t *testing.T) {
 		p.asynchronous = true
 		p.wantEnsure("Creating", totalCreations(1))
 		sleepPastCreateWait()
-		p.findErr = errBadToken
+		p.findErr = keeptest.ErrBadToken
 		p.wantDelete("Retrying", totalDeletions(0))
 	})
 }
 
 // A Site that is restored from a backup has no status, but the record that Find returns is its own.
 func TestThingIsFoundWithoutAStatus(t *testing.T) {
-	runInBubble(t, "Delete removes it", func(t *testing.T) {
+	keeptest.RunInBubble(t, "Delete removes it", func(t *testing.T) {
 		p := newProviderFixture(t)
 		p.recordVisible = true
 
 		p.wantDelete("Reconciled", totalDeletions(1))
 	})
-	runInBubble(t, "Ensure remembers it", func(t *testing.T) {
+	keeptest.RunInBubble(t, "Ensure remembers it", func(t *testing.T) {
 		p := newProviderFixture(t)
 		p.recordVisible = true
 		p.wantEnsure("Reconciled", totalCreations(0))
@@ -309,14 +310,14 @@ func TestThingIsFoundWithoutAStatus(t *testing.T) {
 
 // Known stands in for the condition if the operator created the record before it used External.
 func TestThingOfAnEarlierRelease(t *testing.T) {
-	runInBubble(t, "a bad token blocks Delete", func(t *testing.T) {
+	keeptest.RunInBubble(t, "a bad token blocks Delete", func(t *testing.T) {
 		p := newProviderFixture(t)
 		p.external.Known = true
-		p.findErr = errBadToken
+		p.findErr = keeptest.ErrBadToken
 
 		p.wantDelete("Retrying", totalDeletions(0))
 	})
-	runInBubble(t, "a missing record is lost until Delete is called", func(t *testing.T) {
+	keeptest.RunInBubble(t, "a missing record is lost until Delete is called", func(t *testing.T) {
 		p := newProviderFixture(t)
 		p.external.Known = true
 
@@ -331,9 +332,9 @@ func TestConditionSurvivesAnUpdateOfTheObject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProviderFixture(t)
 		_, err := p.external.Ensure(t.Context(), p.client, p.site, p.createRecord)
-		must(t, err)
+		keeptest.Must(t, err)
 
-		must(t, p.client.Update(t.Context(), p.site))
+		keeptest.Must(t, p.client.Update(t.Context(), p.site))
 
 		p.recordVisible = false
 		sleepPastCreateWait()
@@ -344,15 +345,15 @@ func TestConditionSurvivesAnUpdateOfTheObject(t *testing.T) {
 func TestOutdatedOrDeletedObjectCreatesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProviderFixture(t)
-		outdated := clone(p.site)
+		outdated := keeptest.Clone(p.site)
 		p.site.Finalizers = []string{"example.com/other"}
-		must(t, p.client.Update(t.Context(), p.site))
+		keeptest.Must(t, p.client.Update(t.Context(), p.site))
 
 		_, err := p.external.Ensure(t.Context(), p.client, outdated, p.createRecord)
-		wantConflict(t, err)
+		keeptest.WantConflict(t, err)
 		expect.Equal(t, "conditions of the outdated copy", len(outdated.Status.Conditions), 0)
 
-		must(t, p.client.Delete(t.Context(), p.site))
+		keeptest.Must(t, p.client.Delete(t.Context(), p.site))
 		p.wantEnsure("Retrying", totalCreations(0))
 	})
 }
@@ -369,15 +370,15 @@ func TestExternalRefusesBadInput(t *testing.T) {
 		"and IDOf":        func(p *providerFixture) { p.external.FindAll = new(twinHost).findAll },
 		"with conditions": func(p *providerFixture) { p.site = nil },
 	} {
-		runInBubble(t, wantErr, func(t *testing.T) {
+		keeptest.RunInBubble(t, wantErr, func(t *testing.T) {
 			p := newProviderFixture(t)
 			misconfigure(p)
 
 			_, ensureErr := p.external.Ensure(t.Context(), p.client, p.site, p.createRecord)
 			deleteErr := p.external.Delete(t.Context(), p.client, p.site, p.deleteRecord)
 
-			wantError(t, ensureErr, wantErr)
-			wantError(t, deleteErr, wantErr)
+			keeptest.WantError(t, ensureErr, wantErr)
+			keeptest.WantError(t, deleteErr, wantErr)
 			expect.Equal(t, "requests to the provider", p.creations+p.deletions, 0)
 		})
 	}
@@ -395,7 +396,7 @@ func TestErrorsOfTheProviderReachTheCaller(t *testing.T) {
 			return p.findRecord()
 		}
 		breakLookups := func() error {
-			p.recordVisible, p.findErr = true, errTimeout
+			p.recordVisible, p.findErr = true, keeptest.ErrTimeout
 			return nil
 		}
 		wantUnwrapped := func(what string, got, want error) {
@@ -405,20 +406,20 @@ func TestErrorsOfTheProviderReachTheCaller(t *testing.T) {
 		}
 
 		record, err := p.external.Ensure(ctx, p.client, p.site, breakLookups)
-		wantUnwrapped("lookup after a creation", err, errTimeout)
+		wantUnwrapped("lookup after a creation", err, keeptest.ErrTimeout)
 		expect.Equal(t, "record after a failed lookup", record, nil)
 
 		p.findErr = nil
-		err = p.external.Delete(ctx, p.client, p.site, func(*string) error { return errBadToken })
-		wantUnwrapped("deletion", err, errBadToken)
+		err = p.external.Delete(ctx, p.client, p.site, func(*string) error { return keeptest.ErrBadToken })
+		wantUnwrapped("deletion", err, keeptest.ErrBadToken)
 
 		err = p.external.Delete(ctx, p.client, p.site, func(*string) error { return breakLookups() })
-		wantUnwrapped("lookup after a deletion", err, errTimeout)
+		wantUnwrapped("lookup after a deletion", err, keeptest.ErrTimeout)
 
 		// A nil callback is reported before the lookup can fail.
 		_, err = p.external.Ensure(ctx, p.client, p.site, nil)
-		wantError(t, err, "a function that creates")
-		wantError(t, p.external.Delete(ctx, p.client, p.site, nil), "or deletes")
+		keeptest.WantError(t, err, "a function that creates")
+		keeptest.WantError(t, p.external.Delete(ctx, p.client, p.site, nil), "or deletes")
 	})
 }
 
@@ -433,7 +434,7 @@ func TestConditionsThatNeedNoRequestAreValid(t *testing.T) {
 		for _, reason := range []string{"Creating", "Reconciled"} { // during CreateWait, and after it
 			err := p.external.Delete(t.Context(), p.client, p.site, p.deleteRecord)
 
-			wantReason(t, err, reason)
+			keeptest.WantReason(t, err, reason)
 			problems := metav1validation.ValidateConditions(p.site.Status.Conditions, nil)
 			expect.ErrorIs(t, "validation for "+reason, problems.ToAggregate(), nil)
 			sleepPastCreateWait()

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package provider_test
 
 import (
 	"context"
@@ -14,60 +14,61 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // These tests check that External keeps its record in a program that rebuilds its status.
 
 // reconcileAndRebuild reconciles with a program that assigns a new status once it has the mailbox.
-func (m *mailOperator) reconcileAndRebuild() {
-	m.t.Helper()
-	must(m.t, m.reconcileWith(func(ctx context.Context) error {
-		err := m.sync(ctx)
+func reconcileAndRebuild(m *keeptest.MailOperator) {
+	m.T.Helper()
+	keeptest.Must(m.T, m.ReconcileWith(func(ctx context.Context) error {
+		err := m.Sync(ctx)
 		if err == nil {
-			m.site.Status = SiteStatus{}
+			m.Site.Status = keeptest.SiteStatus{}
 		}
 		return err
 	}))
 }
 
 func TestRebuiltStatusCausesNoDuplicate(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-		m.recreate = true
-		m.reconcileAndRebuild()
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+		m.Recreate = true
+		reconcileAndRebuild(m)
 
-		clear(m.host.mailboxes) // a stale lookup misses the new mailbox
-		m.wantReason("Creating")
-		expect.Equal(t, "creations", m.host.creations, 1)
+		clear(m.Host.Mailboxes) // a stale lookup misses the new mailbox
+		m.WantReason("Creating")
+		expect.Equal(t, "creations", m.Host.Creations, 1)
 	})
 }
 
 func TestForgetFitsOneLossInARebuiltStatus(t *testing.T) {
-	runWithAndWithoutPlace(t, func(_ *testing.T, m *mailOperator) {
-		m.reconcileAndRebuild()
-		m.runCommandIn(m.loseMailbox())
-		m.reconcileAndRebuild()
+	keeptest.RunWithAndWithoutPlace(t, func(_ *testing.T, m *keeptest.MailOperator) {
+		reconcileAndRebuild(m)
+		m.RunCommandIn(loseMailbox(m))
+		reconcileAndRebuild(m)
 
-		m.startDeletingSite()
-		m.wantDeletionEnds(0)
+		m.StartDeletingSite()
+		m.WantDeletionEnds(0)
 	})
 }
 
 // A program may tidy up the condition of a resource that it has switched off.
 func TestConditionOfADeletedResourceCanBeRemoved(t *testing.T) {
-	runWithAndWithoutPlace(t, func(t *testing.T, m *mailOperator) {
-		must(t, m.reconcileWith(func(ctx context.Context) error {
-			must(t, m.sync(ctx))
-			e, place := m.external(m.reload(secretNamed("token")).(*corev1.Secret))
-			err := e.Delete(ctx, m.fixture, m.site, func(*mailbox) error {
-				delete(m.host.mailboxes, place())
+	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
+		keeptest.Must(t, m.ReconcileWith(func(ctx context.Context) error {
+			keeptest.Must(t, m.Sync(ctx))
+			e, place := m.External(m.Reload(keeptest.SecretNamed("token")).(*corev1.Secret))
+			err := e.Delete(ctx, m.Fixture, m.Site, func(*keeptest.Mailbox) error {
+				delete(m.Host.Mailboxes, place())
 				return nil
 			})
-			m.site.Status.Conditions = nil
+			m.Site.Status.Conditions = nil
 			return err
 		}))
 
-		expect.Equal(t, "the condition", meta.FindStatusCondition(m.site.Status.Conditions, "Created"), nil)
+		expect.Equal(t, "the condition", meta.FindStatusCondition(m.Site.Status.Conditions, "Created"), nil)
 	})
 }
 
@@ -78,23 +79,23 @@ func TestRebuiltStatusIsNotReadyAfterAConflict(t *testing.T) {
 		p.external.Condition = "RecordReady"
 		p.recordVisible = true
 
-		wantConflict(t, runInStatus(t.Context(), p.client, p.site, func(ctx context.Context) error {
-			must(t, onlyError(p.external.Ensure(ctx, p.client, p.site, p.createRecord)))
-			p.site.Status = SiteStatus{}
-			return apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "connection", errTimeout)
+		keeptest.WantConflict(t, keeptest.RunInStatus(t.Context(), p.client, p.site, func(ctx context.Context) error {
+			keeptest.Must(t, keeptest.OnlyError(p.external.Ensure(ctx, p.client, p.site, p.createRecord)))
+			p.site.Status = keeptest.SiteStatus{}
+			return apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "connection", keeptest.ErrTimeout)
 		}))
 
-		reload(t, p.client, p.site)
+		keeptest.Reload(t, p.client, p.site)
 		expect.Equal(t, "a parent takes the Site for ready", keep.Ready(p.site) == nil, false)
 	})
 }
 
 func TestRebuiltStatusIsWrittenOnce(t *testing.T) {
-	runWithAndWithoutPlace(t, func(_ *testing.T, m *mailOperator) {
-		m.reconcileAndRebuild()
-		before := clone(m.site)
+	keeptest.RunWithAndWithoutPlace(t, func(_ *testing.T, m *keeptest.MailOperator) {
+		reconcileAndRebuild(m)
+		before := keeptest.Clone(m.Site)
 
-		m.reconcileAndRebuild()
-		m.wantUnchanged(before)
+		reconcileAndRebuild(m)
+		m.WantUnchanged(before)
 	})
 }

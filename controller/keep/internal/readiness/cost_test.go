@@ -1,12 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -25,6 +26,6 @@ func TestReadyExplainsOnlyTheObjectThatItReports(t *testing.T) {
 
 	err := keep.Ready(typedWithStatus(countingStatus{&ofFirst}), typedWithStatus(countingStatus{&ofSecond}))
 
-	wantError(t, err, "its phase is Pending")
+	keeptest.WantError(t, err, "its phase is Pending")
 	expect.Equal(t, "encodings of the second object", ofSecond, 1)
 }

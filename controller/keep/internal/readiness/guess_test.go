@@ -1,13 +1,14 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -115,8 +116,8 @@ func TestGuessHidesNoCertainCause(t *testing.T) {
 	guessed := customResourceWithStatus(t, conditionsYAML("Degraded=True"))
 	suspendedJob := objectAtGeneration2(t, jobKind, "suspend: true", "")
 	failedPod := objectAtGeneration2(t, podKind, "", "phase: Failed")
-	wantError(t, keep.Ready(guessed, suspendedJob), "Job web is not ready")
-	wantError(t, keep.Ready(guessed, failedPod), "Pod web has failed")
+	keeptest.WantError(t, keep.Ready(guessed, suspendedJob), "Job web is not ready")
+	keeptest.WantError(t, keep.Ready(guessed, failedPod), "Pod web has failed")
 }
 
 // Some controllers write observedGeneration as a string, which may be a hash. It counts only if it

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -44,7 +45,7 @@ func objectAtGeneration2(t *testing.T, versionAndKind, spec, status string) *uns
 		metadata: {namespace: shop, name: web, generation: 2, resourceVersion: "1"}}`
 	version, kind, _ := strings.Cut(versionAndKind, " ")
 	obj := &unstructured.Unstructured{}
-	must(t, yaml.Unmarshal(fmt.Appendf(nil, format, version, kind, spec, status), obj))
+	keeptest.Must(t, yaml.Unmarshal(fmt.Appendf(nil, format, version, kind, spec, status), obj))
 	return obj
 }
 
@@ -57,13 +58,13 @@ func customResourceWithStatus(t *testing.T, status string) *unstructured.Unstruc
 // unstructuredAndTyped returns obj, and also its typed form if the scheme has its kind. Like a
 // typed object from a client, that has no kind in its TypeMeta.
 func unstructuredAndTyped(t *testing.T, obj *unstructured.Unstructured) []client.Object {
-	typed, err := newScheme().New(obj.GroupVersionKind())
+	typed, err := keeptest.NewScheme().New(obj.GroupVersionKind())
 	if err != nil {
 		return []client.Object{obj}
 	}
 	data, err := obj.MarshalJSON()
-	must(t, err)
-	must(t, yaml.Unmarshal(data, typed))
+	keeptest.Must(t, err)
+	keeptest.Must(t, yaml.Unmarshal(data, typed))
 	typed.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{})
 	return []client.Object{obj, typed.(client.Object)}
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"testing"
@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 )
 
 // These tests cover the rules of keep.Ready for each kind. A case gives the spec and the status, as
@@ -239,50 +240,50 @@ func TestReadyOfSeveral(t *testing.T) {
 	readySecret := &corev1.Secret{ObjectMeta: stored}
 	terminatingSecret := &corev1.Secret{ObjectMeta: terminating}
 	unapplied := &appsv1.Deployment{}
-	unreadySite := &Site{ObjectMeta: stored}
+	unreadySite := &keeptest.Site{ObjectMeta: stored}
 	failedPod := &corev1.Pod{ObjectMeta: stored, Status: corev1.PodStatus{Phase: corev1.PodFailed}}
 	terminatingFailedPod := &corev1.Pod{ObjectMeta: terminating, Status: failedPod.Status}
 
-	must(t, keep.Ready())
-	must(t, keep.Ready(keep.With(readySecret, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
+	keeptest.Must(t, keep.Ready())
+	keeptest.Must(t, keep.Ready(keep.With(readySecret, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
 
 	// The first object that is not ready is reported.
-	wantError(t, keep.Ready(readySecret, unapplied, unreadySite), "it has not been applied")
-	wantError(t, keep.Ready(unreadySite, unapplied), "Site x is not ready: it has no conditions yet")
-	wantError(t, keep.Ready(unreadySite, terminatingSecret), "Site x is not ready")
+	keeptest.WantError(t, keep.Ready(readySecret, unapplied, unreadySite), "it has not been applied")
+	keeptest.WantError(t, keep.Ready(unreadySite, unapplied), "Site x is not ready: it has no conditions yet")
+	keeptest.WantError(t, keep.Ready(unreadySite, terminatingSecret), "Site x is not ready")
 
 	// A failure takes precedence over a wait.
-	wantError(t, keep.Ready(unapplied, failedPod), "Pod x has failed")
-	wantError(t, keep.Ready(terminatingSecret, failedPod), "Pod x has failed")
+	keeptest.WantError(t, keep.Ready(unapplied, failedPod), "Pod x has failed")
+	keeptest.WantError(t, keep.Ready(terminatingSecret, failedPod), "Pod x has failed")
 
 	// The status of a terminating object does not matter.
-	wantError(t, keep.Ready(terminatingSecret), "Secret x is being deleted")
-	wantError(t, keep.Ready(terminatingFailedPod), "Pod x is being deleted")
+	keeptest.WantError(t, keep.Ready(terminatingSecret), "Secret x is being deleted")
+	keeptest.WantError(t, keep.Ready(terminatingFailedPod), "Pod x is being deleted")
 
 	// These arguments cannot be judged.
-	wantError(t, keep.Ready(keep.With(nil)), "an object is nil")
-	wantError(t, keep.Ready(&metav1.PartialObjectMetadata{ObjectMeta: stored}), "read the whole object")
+	keeptest.WantError(t, keep.Ready(keep.With(nil)), "an object is nil")
+	keeptest.WantError(t, keep.Ready(&metav1.PartialObjectMetadata{ObjectMeta: stored}), "read the whole object")
 }
 
 const adviceOfNoStatus = "if its kind never gets a status, the operator must pass it with keep.NoStatus"
 
 // siteWithStatus is a custom resource whose status has the Go type S.
 type siteWithStatus[S any] struct {
-	Site
+	keeptest.Site
 	Status S `json:"status"`
 }
 
 func TestOnlyAGoTypeWithConditionsWaitsForThem(t *testing.T) {
 	type Pod struct{ siteWithStatus[string] } // must not be mistaken for corev1.Pod
-	site := Site{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}
+	site := keeptest.Site{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}
 	withoutConditions := &siteWithStatus[phaseStatus]{Site: site}
 	withoutConditions.Status.Phase = "Active"
 	customPod := &Pod{siteWithStatus[string]{Site: site, Status: "active"}}
-	withConditions := &siteWithStatus[*SiteStatus]{Site: site}
+	withConditions := &siteWithStatus[*keeptest.SiteStatus]{Site: site}
 	notEncodable := &siteWithStatus[func()]{Site: site}
 
-	must(t, keep.Ready(withoutConditions))
-	wantError(t, keep.Ready(customPod), hasNoSign.cause)
-	wantError(t, keep.Ready(withConditions), "no conditions yet")
-	wantError(t, keep.Ready(notEncodable), "unsupported type")
+	keeptest.Must(t, keep.Ready(withoutConditions))
+	keeptest.WantError(t, keep.Ready(customPod), hasNoSign.cause)
+	keeptest.WantError(t, keep.Ready(withConditions), "no conditions yet")
+	keeptest.WantError(t, keep.Ready(notEncodable), "unsupported type")
 }

@@ -1,12 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -95,18 +96,18 @@ func TestReadyWhen(t *testing.T) {
 			err := keep.Ready(child)
 
 			if tc.wantErr == "" {
-				must(t, err)
+				keeptest.Must(t, err)
 			} else {
-				wantError(t, err, tc.wantErr)
+				keeptest.WantError(t, err, tc.wantErr)
 			}
 		})
 	}
 }
 
 func TestReadyWhenNeedsAConditionName(t *testing.T) {
-	err := keep.Ready(keep.With(configMap("home"), keep.ReadyWhen("")))
+	err := keep.Ready(keep.With(keeptest.ConfigMap("home"), keep.ReadyWhen("")))
 
-	wantError(t, err, "is not a rule")
+	keeptest.WantError(t, err, "is not a rule")
 }
 
 // Without the rule, Ready would guess from these statuses that the object has failed.
@@ -159,10 +160,10 @@ func TestReadyWhenRefusesAMalformedField(t *testing.T) {
 	} {
 		err := keep.Ready(keep.With(customResourceWithStatus(t, "phase: Up"), keep.ReadyWhen(rule)))
 
-		wantError(t, err, `as in "status.phase=Running|Succeeded"`)
+		keeptest.WantError(t, err, `as in "status.phase=Running|Succeeded"`)
 	}
 
 	typed := typedWithStatus(phaseStatus{Phase: "Up"})
-	must(t, keep.Ready(keep.With(typed, keep.ReadyWhen("status.phase=Up"))))
-	wantError(t, keep.Ready(keep.With(typed, keep.ReadyWhen("status.phaze=Up"))), "its Go type has no field status.phaze")
+	keeptest.Must(t, keep.Ready(keep.With(typed, keep.ReadyWhen("status.phase=Up"))))
+	keeptest.WantError(t, keep.Ready(keep.With(typed, keep.ReadyWhen("status.phaze=Up"))), "its Go type has no field status.phaze")
 }

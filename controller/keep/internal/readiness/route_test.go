@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -242,8 +243,8 @@ func TestRouteNeedsItsBackendsOnlyWithTheRule(t *testing.T) {
 	route := objectAtGeneration2(t, httpRouteKind, "parentRefs: ["+publicRef+"]", "parents: ["+entry+"]")
 	withRules := keep.With(route, keep.ReadyWhen("Accepted"), keep.ReadyWhen("ResolvedRefs"))
 
-	must(t, keep.Ready(route))
-	wantError(t, keep.Ready(withRules), "Gateway infra/public reports ResolvedRefs=False: Service web not found")
+	keeptest.Must(t, keep.Ready(route))
+	keeptest.WantError(t, keep.Ready(withRules), "Gateway infra/public reports ResolvedRefs=False: Service web not found")
 }
 
 func TestOnlyARouteWithoutConditionsIsJudgedByItsParents(t *testing.T) {
@@ -256,12 +257,12 @@ func TestOnlyARouteWithoutConditionsIsJudgedByItsParents(t *testing.T) {
 	typed := &HTTPRoute{}
 	typed.ResourceVersion = "1"
 	typed.Status = customResourceWithStatus(t, rejectedStatus).Object["status"].(jsontree.Object)
-	wantError(t, keep.Ready(typed), "No listener allows it")
+	keeptest.WantError(t, keep.Ready(typed), "No listener allows it")
 
 	withOwnConditions := objectAtGeneration2(t, "example.com/v1 AppRoute", "parentRefs: [{name: public}]",
 		rejectedStatus+", "+conditionsYAML("Ready=True"))
-	must(t, keep.Ready(withOwnConditions))
-	must(t, keep.Ready(keep.With(withOwnConditions, keep.ReadyWhen("Ready"))))
+	keeptest.Must(t, keep.Ready(withOwnConditions))
+	keeptest.Must(t, keep.Ready(keep.With(withOwnConditions, keep.ReadyWhen("Ready"))))
 
 	notARoute := objectAtGeneration2(t, "example.com/v1 Family", "", rejectedStatus)
 	expect.Equal(t, "not a route", readinessOf(notARoute), hasNoSign)

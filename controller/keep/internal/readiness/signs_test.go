@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"testing"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	keepreadiness "github.com/wherry-dev/wherry/controller/keep/internal/readiness"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -152,7 +153,7 @@ func TestListedKindsNeedNoStatus(t *testing.T) {
 		expect.Equal(t, kind+" with a status", readinessOf(objectAtGeneration2(t, kind, "", "observedGeneration: 2")), isReady)
 	}
 
-	type VerticalPodAutoscaler struct{ typedKind[SiteStatus] }
+	type VerticalPodAutoscaler struct{ typedKind[keeptest.SiteStatus] }
 	autoscaler := &VerticalPodAutoscaler{}
 	autoscaler.ResourceVersion = "1"
 	expect.Equal(t, "a typed VerticalPodAutoscaler", readinessOf(autoscaler), isReady)
@@ -161,12 +162,12 @@ func TestListedKindsNeedNoStatus(t *testing.T) {
 // The list must not make another project's kind ready just because it has the same name.
 func TestKindsWithAListedNameStillWait(t *testing.T) {
 	type Server struct{ typedKind[phaseStatus] }
-	type Provider struct{ typedKind[SiteStatus] }
-	type Probe struct{ typedKind[SiteStatus] }
+	type Provider struct{ typedKind[keeptest.SiteStatus] }
+	type Probe struct{ typedKind[keeptest.SiteStatus] }
 
 	for _, obj := range []client.Object{&Server{}, &Provider{}, &Probe{}, newlyStored("pkg.crossplane.io/v1 Provider")} {
 		obj.SetResourceVersion("1")
-		wantError(t, keep.Ready(obj), "keep.NoStatus")
+		keeptest.WantError(t, keep.Ready(obj), "keep.NoStatus")
 	}
 }
 
@@ -179,7 +180,7 @@ type typedConfig struct {
 func (o *typedConfig) DeepCopyObject() runtime.Object { return new(*o) }
 
 func TestGoTypeWithoutAStatusNeedsNoSign(t *testing.T) {
-	must(t, keep.Ready(&typedConfig{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}))
+	keeptest.Must(t, keep.Ready(&typedConfig{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}))
 }
 
 // Some controllers record each phase as a condition, and never reset it.

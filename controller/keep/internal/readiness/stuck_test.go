@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"slices"
@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -312,7 +313,7 @@ func TestStuckDeletionSaysWhereToLook(t *testing.T) {
 
 	err := keep.Ready(pvc)
 
-	wantError(t, err, "PersistentVolumeClaim web is being deleted; if that lasts, look at its finalizers")
+	keeptest.WantError(t, err, "PersistentVolumeClaim web is being deleted; if that lasts, look at its finalizers")
 }
 
 // People paste the command into a shell, so a selector is quoted, or left out if it is invalid.

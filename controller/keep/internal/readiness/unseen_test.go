@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package readiness_test
 
 import (
 	"strings"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -53,15 +54,15 @@ func TestDefaultUnseenKindsAreNotReady(t *testing.T) {
 		"argoproj.io/v1alpha1 Application", "velero.io/v1 Backup",
 		"example.com/v1 Probe", // only the name of a listed kind
 	} {
-		wantError(t, keep.Ready(newlyStored(kind)), unseen)
+		keeptest.WantError(t, keep.Ready(newlyStored(kind)), unseen)
 	}
 
-	wantError(t, keep.Ready(typedWithStatus(phaseStatus{})), unseen)
-	wantError(t, keep.Ready(typedWithStatus[*phaseStatus](nil)), unseen)
+	keeptest.WantError(t, keep.Ready(typedWithStatus(phaseStatus{})), unseen)
+	keeptest.WantError(t, keep.Ready(typedWithStatus[*phaseStatus](nil)), unseen)
 
 	// The CRD of a Gateway has a default for the status.
 	const pending = `=Unknown, lastTransitionTime: "1970-01-01T00:00:00Z"`
-	wantError(t, keep.Ready(customResourceWithStatus(t, conditionsYAML("Accepted"+pending, "Programmed"+pending))), unseen)
+	keeptest.WantError(t, keep.Ready(customResourceWithStatus(t, conditionsYAML("Accepted"+pending, "Programmed"+pending))), unseen)
 }
 
 func TestGuardKindsWithoutAStatusAreReady(t *testing.T) {

@@ -1,11 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"math"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -53,12 +55,12 @@ func (h *hiddenText) UnmarshalJSON(data []byte) error { return json.Unmarshal(da
 // newReadyReport returns a fake client and a Report in it, whose conditions need no further change.
 func newReadyReport(t *testing.T, status ReportStatus) (client.Client, *Report) {
 	scheme := runtime.NewScheme()
-	scheme.AddKnownTypes(siteKind.GroupVersion(), &Report{})
+	scheme.AddKnownTypes(keeptest.SiteKind.GroupVersion(), &Report{})
 	c := fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&Report{}).Build()
 
-	report := &Report{ObjectMeta: named("daily")}
-	must(t, c.Create(t.Context(), report))
-	must(t, changeStatus(t.Context(), c, report, func(s *ReportStatus) { *s = status }))
+	report := &Report{ObjectMeta: keeptest.Named("daily")}
+	keeptest.Must(t, c.Create(t.Context(), report))
+	keeptest.Must(t, changeStatus(t.Context(), c, report, func(s *ReportStatus) { *s = status }))
 	return c, report
 }
 
@@ -95,16 +97,16 @@ func TestEveryChangeOfTheStatusIsWritten(t *testing.T) {
 			})
 			oldVersion := report.ResourceVersion
 
-			must(t, changeStatus(t.Context(), c, report, tc.change))
+			keeptest.Must(t, changeStatus(t.Context(), c, report, tc.change))
 
-			stored := &Report{ObjectMeta: named(report.Name)}
-			reload(t, c, stored)
+			stored := &Report{ObjectMeta: keeptest.Named(report.Name)}
+			keeptest.Reload(t, c, stored)
 			storedJSON, err := json.Marshal(stored.Status)
-			must(t, err)
+			keeptest.Must(t, err)
 			expect.Contains(t, "stored status", string(storedJSON), tc.want)
 			expect.Equal(t, "the Report was written", stored.ResourceVersion != oldVersion, true)
 
-			must(t, changeStatus(t.Context(), c, report, tc.change))
+			keeptest.Must(t, changeStatus(t.Context(), c, report, tc.change))
 			expect.Equal(t, "resourceVersion after the same change again", report.ResourceVersion, stored.ResourceVersion)
 		})
 	}
@@ -115,9 +117,27 @@ func TestStatusWithNaNIsAnError(t *testing.T) {
 	c, report := newReadyReport(t, ReportStatus{})
 
 	err := changeStatus(t.Context(), c, report, func(s *ReportStatus) { s.Load = math.NaN() })
-	wantError(t, err, "encode the status: json: unsupported value: NaN")
+	keeptest.WantError(t, err, "encode the status: json: unsupported value: NaN")
 
 	report.Status.Load = math.NaN()
 	err = changeStatus(t.Context(), c, report, func(*ReportStatus) { t.Error("the work has run, want an error first") })
-	wantError(t, err, "encode the status: json: unsupported value: NaN")
+	keeptest.WantError(t, err, "encode the status: json: unsupported value: NaN")
+}
+
+// Decoding a status would need at least one allocation for each of its values.
+func TestUnchangedStatusIsNotDecoded(t *testing.T) {
+	const hosts = 2000 // about 50 kB
+	var status ReportStatus
+	for i := range hosts {
+		status.Hosts = append(status.Hosts, fmt.Sprintf("host-%05d.example.com", i))
+	}
+	c, report := newReadyReport(t, status)
+
+	allocations := testing.AllocsPerRun(10, func() {
+		keeptest.Must(t, changeStatus(t.Context(), c, report, func(*ReportStatus) {}))
+	})
+
+	if allocations > hosts/10 {
+		t.Errorf("a call makes %.0f allocations, want at most %d", allocations, hosts/10)
+	}
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -33,13 +34,13 @@ func TestNewConditionsAreMadeValid(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
-			site.Status.Conditions = Conditions{{Type: "Theirs", Reason: "as it was"}}
-			must(t, c.Status().Update(t.Context(), site))
+			c, site := keeptest.NewSite()
+			site.Status.Conditions = keeptest.Conditions{{Type: "Theirs", Reason: "as it was"}}
+			keeptest.Must(t, c.Status().Update(t.Context(), site))
 
-			_, err := statusAfterError(t, c, site, keep.Waiting(tc.reason, "%s", overlongMessage))
+			_, err := keeptest.StatusAfterError(t, c, site, keep.Waiting(tc.reason, "%s", overlongMessage))
 
-			must(t, err)
+			keeptest.Must(t, err)
 			expect.Equal(t, "conditions as type=status/reason", storedConditions(t, c, site),
 				[]string{"Theirs=/as it was", "Ready=False/" + tc.want, "Reconciling=True/" + tc.want})
 			newConditions := site.Status.Conditions[1:]
@@ -53,18 +54,18 @@ func TestNewConditionsAreMadeValid(t *testing.T) {
 // fills the object with a newer one.
 func TestConditionsHaveTheirTimeAndTheGenerationThatWasRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, site := newSite() // at generation 1
-		_, err := statusAfterError(t, c, site, keep.Waiting("Busy", "busy"))
-		must(t, err)
+		c, site := keeptest.NewSite() // at generation 1
+		_, err := keeptest.StatusAfterError(t, c, site, keep.Waiting("Busy", "busy"))
+		keeptest.Must(t, err)
 		time.Sleep(time.Minute)
 
-		err = runInStatus(t.Context(), c, site, func(context.Context) error {
+		err = keeptest.RunInStatus(t.Context(), c, site, func(context.Context) error {
 			site.Generation++
 			return nil
 		})
 
-		must(t, err)
-		ready := readyCondition(site)
+		keeptest.Must(t, err)
+		ready := keeptest.ReadyCondition(site)
 		expect.Equal(t, "lastTransitionTime", ready.LastTransitionTime.Time, time.Now())
 		expect.Equal(t, "observedGeneration of the condition", ready.ObservedGeneration, 1)
 		expect.Equal(t, "observedGeneration of the status", site.Status.ObservedGeneration, 1)
@@ -72,22 +73,22 @@ func TestConditionsHaveTheirTimeAndTheGenerationThatWasRead(t *testing.T) {
 }
 
 func TestStatusNeedsOnlyConditions(t *testing.T) {
-	f := newFixture(t)
-	service := serviceNamed("web")
-	f.createAsUser(service)
+	f := keeptest.NewFixture(t)
+	service := keeptest.ServiceNamed("web")
+	f.CreateAsUser(service)
 	succeed := func(context.Context, *corev1.Service) (reconcile.Result, error) {
 		return reconcile.Result{}, nil
 	}
 
 	// A Service has conditions, but no observedGeneration.
-	_, err := keep.Status(f.ctx, f, service, succeed)
-	must(t, err)
-	f.reload(service)
+	_, err := keep.Status(f.Context, f, service, succeed)
+	keeptest.Must(t, err)
+	f.Reload(service)
 	expect.Equal(t, "Ready", meta.IsStatusConditionTrue(service.Status.Conditions, "Ready"), true)
 
 	// A ConfigMap has neither.
-	_, err = keep.Status(f.ctx, f, configMap("home"), nil)
-	wantError(t, err, "of type []metav1.Condition")
+	_, err = keep.Status(f.Context, f, keeptest.ConfigMap("home"), nil)
+	keeptest.WantError(t, err, "of type []metav1.Condition")
 }
 
 // A terminating object is never Ready. Unless the work has failed, the message lists its
@@ -100,7 +101,7 @@ func TestMessageOfADeletedObject(t *testing.T) {
 		wantPoll                bool
 	}{
 		"success": {wantReason: "Deleting", wantMessage: waitsFor},
-		"failure": {workErr: errTimeout, wantReason: "Retrying", wantMessage: "timeout"},
+		"failure": {workErr: keeptest.ErrTimeout, wantReason: "Retrying", wantMessage: "timeout"},
 		"waiting": {
 			workErr:    keep.Waiting("Busy", "busy"),
 			wantReason: "Busy", wantMessage: "busy; " + waitsFor, wantPoll: true,
@@ -108,25 +109,25 @@ func TestMessageOfADeletedObject(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.patchAsUser(f.site, `{"metadata":{"finalizers":["example.com/a","other.example.com/b"]}}`)
-			f.startDeletingSite()
-			failingCleanUp := func() error { return errUnavailable }
-			work := func(ctx context.Context, site *Site) (reconcile.Result, error) {
+			f := keeptest.NewFixture(t)
+			f.PatchAsUser(f.Site, `{"metadata":{"finalizers":["example.com/a","other.example.com/b"]}}`)
+			f.StartDeletingSite()
+			failingCleanUp := func() error { return keeptest.ErrUnavailable }
+			work := func(ctx context.Context, site *keeptest.Site) (reconcile.Result, error) {
 				_, err := keep.Finalizer(ctx, f, site, "example.com/a", failingCleanUp)
-				wantUnavailable(t, err)
+				keeptest.WantUnavailable(t, err)
 
 				// This call is for another object, so it must not cause a hint that the reconciler
 				// has skipped the Site's finalizer with the same domain.
 				pod := &corev1.Pod{ObjectMeta: site.ObjectMeta}
 				_, err = keep.Finalizer(ctx, f, pod, "other.example.com/c", failingCleanUp)
-				must(t, err)
+				keeptest.Must(t, err)
 				return reconcile.Result{}, tc.workErr
 			}
 
-			result, _ := keep.Status(f.ctx, f, f.site, work) // TestOutcomes covers the error
+			result, _ := keep.Status(f.Context, f, f.Site, work) // TestOutcomes covers the error
 
-			ready := readyCondition(f.site)
+			ready := keeptest.ReadyCondition(f.Site)
 			expect.Equal(t, "status", ready.Status, "False")
 			expect.Equal(t, "reason", ready.Reason, tc.wantReason)
 			expect.Equal(t, "message", ready.Message, tc.wantMessage)
@@ -137,16 +138,16 @@ func TestMessageOfADeletedObject(t *testing.T) {
 
 // The finalizers are listed even if the work never calls keep.Finalizer.
 func TestDeletionNamesItsFinalizers(t *testing.T) {
-	c, site := newSite()
+	c, site := keeptest.NewSite()
 	site.Finalizers = []string{"example.com/a", "example.com/b"}
-	must(t, c.Update(t.Context(), site))
-	must(t, c.Delete(t.Context(), site))
+	keeptest.Must(t, c.Update(t.Context(), site))
+	keeptest.Must(t, c.Delete(t.Context(), site))
 
 	for _, workErr := range []error{nil, keep.Waiting("Busy", "busy")} {
-		_, err := statusAfterError(t, c, site, workErr)
+		_, err := keeptest.StatusAfterError(t, c, site, workErr)
 
-		must(t, err)
-		message := readyCondition(site).Message
+		keeptest.Must(t, err)
+		message := keeptest.ReadyCondition(site).Message
 		expect.Contains(t, fmt.Sprint("message after ", workErr), message, "example.com/a, example.com/b")
 	}
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -27,15 +28,15 @@ import (
 
 var errWebhookIsDown = apierrors.NewInternalError(errors.New(`failed calling webhook "a.example.com": connection refused`))
 
-func newReadySite(t *testing.T) (client.WithWatch, *Site) {
-	c, site := newSite()
-	must(t, onlyError(statusAfterError(t, c, site, nil)))
+func newReadySite(t *testing.T) (client.WithWatch, *keeptest.Site) {
+	c, site := keeptest.NewSite()
+	keeptest.Must(t, keeptest.OnlyError(keeptest.StatusAfterError(t, c, site, nil)))
 	return c, site
 }
 
 // recordTransition runs that work once.
-func recordTransition(t *testing.T, c client.Client, site *Site) error {
-	return runInStatus(t.Context(), c, site, func(context.Context) error {
+func recordTransition(t *testing.T, c client.Client, site *keeptest.Site) error {
+	return keeptest.RunInStatus(t.Context(), c, site, func(context.Context) error {
 		if meta.IsStatusConditionTrue(site.Status.Conditions, "Ready") {
 			site.Status.Available = 1
 		}
@@ -59,11 +60,11 @@ func keepsFieldDespite(t *testing.T, results []error) bool {
 	// Each failed reconcile uses up at least one result, so the last reconcile must succeed.
 	var err error
 	for range len(results) + 1 {
-		site = siteNamed(site.Name)
-		reload(t, c, site)
+		site = keeptest.SiteNamed(site.Name)
+		keeptest.Reload(t, c, site)
 		err = recordTransition(t, failing, site)
 	}
-	must(t, err)
+	keeptest.Must(t, err)
 
 	expect.Equal(t, "conditions", storedConditions(t, c, site), []string{"Ready=False/Busy", "Reconciling=True/Busy"})
 	return site.Status.Available == 1
@@ -124,10 +125,10 @@ func TestWriteAfterAnOutageKeepsTheConditionsOfOthers(t *testing.T) {
 		case 1, 2:
 			return errWebhookIsDown
 		case 4: // the third write has stored Ready=False
-			theirs := siteNamed(site.Name)
-			reload(t, c, theirs)
+			theirs := keeptest.SiteNamed(site.Name)
+			keeptest.Reload(t, c, theirs)
 			theirs.Status.Conditions = append(theirs.Status.Conditions, metav1.Condition{Type: "Scanned", Status: "True", Reason: "Clean"})
-			must(t, c.Status().Update(ctx, theirs))
+			keeptest.Must(t, c.Status().Update(ctx, theirs))
 		}
 		return nil
 	})
@@ -143,33 +144,33 @@ func TestWriteAfterAnOutageKeepsTheConditionsOfOthers(t *testing.T) {
 // A cache with UnsafeDisableDeepCopy must not show a Ready=False whose write has failed.
 func TestOutageLeavesTheCachedObjectAlone(t *testing.T) {
 	c, site := newReadySite(t)
-	cached := site.DeepCopyObject().(*Site)
+	cached := site.DeepCopyObject().(*keeptest.Site)
 	failing := withStatusWriteHook(withSharedCache(c, cached), func(context.Context) error { return errWebhookIsDown })
 
 	err := recordTransition(t, failing, site)
 
 	expect.ErrorIs(t, "Status", err, errWebhookIsDown)
-	expect.Equal(t, "cached Ready", readyCondition(cached).Status, metav1.ConditionTrue)
+	expect.Equal(t, "cached Ready", keeptest.ReadyCondition(cached).Status, metav1.ConditionTrue)
 }
 
 // The same holds for the Ready=False that reports a panic.
 func TestPanicLeavesTheCachedObjectAlone(t *testing.T) {
 	c, site := newReadySite(t)
-	cached := site.DeepCopyObject().(*Site)
+	cached := site.DeepCopyObject().(*keeptest.Site)
 	failing := withStatusWriteHook(withSharedCache(c, cached), func(context.Context) error { return errWebhookIsDown })
 	defer func() {
 		expect.Equal(t, "panic", fmt.Sprint(recover()), "bug")
-		expect.Equal(t, "cached Ready", readyCondition(cached).Status, metav1.ConditionTrue)
+		expect.Equal(t, "cached Ready", keeptest.ReadyCondition(cached).Status, metav1.ConditionTrue)
 	}()
 
-	must(t, runInStatus(t.Context(), failing, site, func(context.Context) error { panic("bug") }))
+	keeptest.Must(t, keeptest.RunInStatus(t.Context(), failing, site, func(context.Context) error { panic("bug") }))
 }
 
 // withSharedCache returns a client that reads cached without a deep copy.
-func withSharedCache(c client.WithWatch, cached *Site) client.WithWatch {
+func withSharedCache(c client.WithWatch, cached *keeptest.Site) client.WithWatch {
 	return interceptor.NewClient(c, interceptor.Funcs{
 		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
-			*obj.(*Site) = *cached
+			*obj.(*keeptest.Site) = *cached
 			return nil
 		},
 	})
@@ -211,11 +212,11 @@ func TestNoteOfAFailedSaveDoesNotFollowTheRejection(t *testing.T) {
 			}
 
 			for writes < test.failures && !t.Failed() {
-				expect.ErrorIs(t, "Status", runInStatus(t.Context(), failing, site, actOnce), test.err)
-				site = siteNamed(site.Name)
-				reload(t, c, site)
+				expect.ErrorIs(t, "Status", keeptest.RunInStatus(t.Context(), failing, site, actOnce), test.err)
+				site = keeptest.SiteNamed(site.Name)
+				keeptest.Reload(t, c, site)
 			}
-			must(t, runInStatus(t.Context(), failing, site, actOnce))
+			keeptest.Must(t, keeptest.RunInStatus(t.Context(), failing, site, actOnce))
 
 			expect.Equal(t, "actions", actions, 1)
 		})

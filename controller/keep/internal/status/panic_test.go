@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -12,32 +12,33 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // panicInStatus calls keep.Status for the fixture's Site, with work that runs beforePanic and then
 // panics. It checks that the panic reaches the caller.
-func (f *fixture) panicInStatus(ctx context.Context, beforePanic func()) {
+func panicInStatus(f *keeptest.Fixture, ctx context.Context, beforePanic func()) {
 	defer func() {
 		if got := recover(); got != "bug" {
-			f.t.Errorf(`got the panic %v, want "bug"`, got)
+			f.T.Errorf(`got the panic %v, want "bug"`, got)
 		}
 	}()
-	err := runInStatus(ctx, f, f.site, func(context.Context) error {
+	err := keeptest.RunInStatus(ctx, f, f.Site, func(context.Context) error {
 		beforePanic()
 		panic("bug")
 	})
-	must(f.t, err)
+	keeptest.Must(f.T, err)
 }
 
 // After a panic, Status writes Ready=False, but not the other fields, which may be incomplete.
 func TestPanicIsReportedInTheStoredStatus(t *testing.T) {
-	f := newFixture(t)
+	f := keeptest.NewFixture(t)
 
-	f.panicInStatus(t.Context(), func() { f.site.Status.Available = 3 })
+	panicInStatus(f, t.Context(), func() { f.Site.Status.Available = 3 })
 
-	stored := siteNamed("blog")
-	f.reload(stored)
+	stored := keeptest.SiteNamed("blog")
+	f.Reload(stored)
 	expect.Equal(t, "status.available", stored.Status.Available, 0)
 	expect.Equal(t, "Ready is False", meta.IsStatusConditionFalse(stored.Status.Conditions, "Ready"), true)
 }
@@ -45,33 +46,33 @@ func TestPanicIsReportedInTheStoredStatus(t *testing.T) {
 // Status writes nothing if the panic may not apply to the stored object.
 func TestPanicIsNotReported(t *testing.T) {
 	t.Run("the server has a newer generation", func(t *testing.T) {
-		f := newFixture(t)
-		f.site.Generation--
+		f := keeptest.NewFixture(t)
+		f.Site.Generation--
 
-		f.panicInStatus(f.ctx, func() {})
+		panicInStatus(f, f.Context, func() {})
 
-		f.wantUnchanged(f.site)
+		f.WantUnchanged(f.Site)
 	})
 	t.Run("the controller is stopping", func(t *testing.T) {
-		f := newFixture(t)
+		f := keeptest.NewFixture(t)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 
-		f.panicInStatus(ctx, stop)
+		panicInStatus(f, ctx, stop)
 
-		f.wantUnchanged(f.site)
+		f.WantUnchanged(f.Site)
 	})
 	t.Run("the object was recreated", func(t *testing.T) {
-		f := newFixture(t)
-		recreated := siteNamed("blog")
+		f := keeptest.NewFixture(t)
+		recreated := keeptest.SiteNamed("blog")
 
-		f.panicInStatus(t.Context(), func() {
-			f.patchAsUser(siteNamed("blog"), removeFinalizers)
-			f.deleteAsUser(siteNamed("blog"))
-			f.createAsUser(recreated)
+		panicInStatus(f, t.Context(), func() {
+			f.PatchAsUser(keeptest.SiteNamed("blog"), keeptest.RemoveFinalizers)
+			f.DeleteAsUser(keeptest.SiteNamed("blog"))
+			f.CreateAsUser(recreated)
 		})
 
-		f.wantUnchanged(recreated)
+		f.WantUnchanged(recreated)
 	})
 }
 
@@ -82,17 +83,17 @@ func TestFailureToReportAPanicIsLogged(t *testing.T) {
 		wantLogged bool
 	}{
 		"the read succeeds":  {readErr: nil},
-		"the read fails":     {readErr: errUnavailable, wantLogged: true},
+		"the read fails":     {readErr: keeptest.ErrUnavailable, wantLogged: true},
 		"the object is gone": {readErr: apierrors.NewNotFound(schema.GroupResource{}, "blog")},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.freezeEmptyCache() // forces a read from the server
+			f := keeptest.NewFixture(t)
+			f.FreezeEmptyCache() // forces a read from the server
 
-			f.panicInStatus(f.ctx, func() { f.failRequest("live get Site blog", tc.readErr) })
+			panicInStatus(f, f.Context, func() { f.FailRequest("live get Site blog", tc.readErr) })
 
-			expect.Equal(t, "logged", strings.Contains(f.logged, "Could not report"), tc.wantLogged)
+			expect.Equal(t, "logged", strings.Contains(f.Logged, "Could not report"), tc.wantLogged)
 		})
 	}
 }

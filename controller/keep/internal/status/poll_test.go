@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/reads"
@@ -23,7 +24,7 @@ import (
 // terminatingChildError returns the Waiting error for a child that is being deleted. Status always
 // polls for it, because a cache selector or a second client can hide the event.
 func terminatingChildError() error {
-	child := configMap("home")
+	child := keeptest.ConfigMap("home")
 	child.DeletionTimestamp = new(metav1.Now())
 	return keep.Ready(child)
 }
@@ -33,7 +34,7 @@ func terminatingChildError() error {
 func TestPollsSlowDown(t *testing.T) {
 	lowPriority := new(unfinished.SlowPoll)
 	deletionErr := terminatingChildError()
-	notReadyErr := keep.Ready(&batchv1.Job{ObjectMeta: named("run")})
+	notReadyErr := keep.Ready(&batchv1.Job{ObjectMeta: keeptest.Named("run")})
 	tests := map[string]struct {
 		workErr    error
 		watcher    reads.Watcher // what the controller watches
@@ -42,67 +43,67 @@ func TestPollsSlowDown(t *testing.T) {
 		want       reconcile.Result
 	}{
 		"new wait": {
-			workErr: notReadyErr, watcher: watchesNothing{}, waited: 0,
+			workErr: notReadyErr, watcher: keeptest.WatchesNothing{}, waited: 0,
 			want: reconcile.Result{RequeueAfter: 10 * time.Second},
 		},
 		"longest wait at full speed": {
-			workErr: notReadyErr, watcher: watchesNothing{}, waited: 100 * time.Second,
+			workErr: notReadyErr, watcher: keeptest.WatchesNothing{}, waited: 100 * time.Second,
 			want: reconcile.Result{RequeueAfter: 10 * time.Second},
 		},
 		"five minutes": {
-			workErr: notReadyErr, watcher: watchesNothing{}, waited: 5 * time.Minute,
+			workErr: notReadyErr, watcher: keeptest.WatchesNothing{}, waited: 5 * time.Minute,
 			want: reconcile.Result{RequeueAfter: 30 * time.Second, Priority: lowPriority},
 		},
 		"a day": {
-			workErr: notReadyErr, watcher: watchesNothing{}, waited: 24 * time.Hour,
+			workErr: notReadyErr, watcher: keeptest.WatchesNothing{}, waited: 24 * time.Hour,
 			want: reconcile.Result{RequeueAfter: time.Minute, Priority: lowPriority},
 		},
 		"a watched child needs no poll": {
-			workErr: notReadyErr, watcher: tracksAllReads{}, waited: time.Hour,
+			workErr: notReadyErr, watcher: keeptest.TracksAllReads{}, waited: time.Hour,
 			want: reconcile.Result{},
 		},
 		"the reconciler's delay replaces the poll": {
-			workErr: notReadyErr, watcher: watchesNothing{}, waited: time.Hour,
+			workErr: notReadyErr, watcher: keeptest.WatchesNothing{}, waited: time.Hour,
 			workResult: reconcile.Result{RequeueAfter: time.Hour},
 			want:       reconcile.Result{RequeueAfter: time.Hour},
 		},
 		"new deletion of a watched child": {
-			workErr: deletionErr, watcher: tracksAllReads{}, waited: 0,
+			workErr: deletionErr, watcher: keeptest.TracksAllReads{}, waited: 0,
 			want: reconcile.Result{RequeueAfter: 10 * time.Second},
 		},
 		"old deletion of a watched child": {
-			workErr: deletionErr, watcher: ownsAllKinds{}, waited: time.Hour,
+			workErr: deletionErr, watcher: keeptest.OwnsAllKinds{}, waited: time.Hour,
 			want: reconcile.Result{RequeueAfter: time.Minute, Priority: lowPriority},
 		},
 		"a deletion keeps the reconciler's shorter delay": {
-			workErr: deletionErr, watcher: ownsAllKinds{}, waited: time.Hour,
+			workErr: deletionErr, watcher: keeptest.OwnsAllKinds{}, waited: time.Hour,
 			workResult: reconcile.Result{RequeueAfter: time.Second},
 			want:       reconcile.Result{RequeueAfter: time.Second},
 		},
 		"a deletion shortens the reconciler's longer delay": {
-			workErr: deletionErr, watcher: ownsAllKinds{}, waited: time.Hour,
+			workErr: deletionErr, watcher: keeptest.OwnsAllKinds{}, waited: time.Hour,
 			workResult: reconcile.Result{RequeueAfter: time.Hour},
 			want:       reconcile.Result{RequeueAfter: time.Minute, Priority: lowPriority},
 		},
 		"the reconciler's priority stays": {
-			workErr: deletionErr, watcher: ownsAllKinds{}, waited: time.Hour,
+			workErr: deletionErr, watcher: keeptest.OwnsAllKinds{}, waited: time.Hour,
 			workResult: reconcile.Result{Priority: new(5)},
 			want:       reconcile.Result{RequeueAfter: time.Minute, Priority: new(5)},
 		},
 	}
 	for name, tc := range tests {
-		runInBubble(t, name, func(t *testing.T) {
-			c, site := newSite()
-			must(t, batchv1.AddToScheme(c.Scheme()))
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
+			c, site := keeptest.NewSite()
+			keeptest.Must(t, batchv1.AddToScheme(c.Scheme()))
 			ctx := reads.WithWatcher(t.Context(), tc.watcher)
-			work := workReturning(tc.workResult, tc.workErr)
+			work := keeptest.WorkReturning(tc.workResult, tc.workErr)
 			_, err := keep.Status(ctx, c, site, work) // begins the wait
-			must(t, err)
+			keeptest.Must(t, err)
 			time.Sleep(tc.waited)
 
 			got, err := keep.Status(ctx, c, site, work)
 
-			must(t, err)
+			keeptest.Must(t, err)
 			expect.Equal(t, "result", got, tc.want)
 		})
 	}
@@ -114,8 +115,8 @@ func TestNewObjectGoesBeforePolls(t *testing.T) {
 		// One round of polls takes longer than a minute, so the queue is never empty.
 		const waitingSites, reconcileTime = 100, time.Second
 		newSiteReconciled := make(chan time.Time, 10)
-		var operator siteOperator
-		operator.start(t, func(_ context.Context, site *Site) (reconcile.Result, error) {
+		var operator keeptest.SiteOperator
+		operator.Start(t, func(_ context.Context, site *keeptest.Site) (reconcile.Result, error) {
 			if site.Name == "new" {
 				newSiteReconciled <- time.Now()
 				return reconcile.Result{}, nil
@@ -124,12 +125,12 @@ func TestNewObjectGoesBeforePolls(t *testing.T) {
 			return reconcile.Result{}, terminatingChildError()
 		})
 		for i := range waitingSites {
-			must(t, operator.Create(t.Context(), siteNamed(fmt.Sprint("old-", i))))
+			keeptest.Must(t, operator.Create(t.Context(), keeptest.SiteNamed(fmt.Sprint("old-", i))))
 		}
 		time.Sleep(15 * time.Minute) // all polls have slowed down by then
 
 		createdAt := time.Now()
-		must(t, operator.Create(t.Context(), siteNamed("new")))
+		keeptest.Must(t, operator.Create(t.Context(), keeptest.SiteNamed("new")))
 		delay := (<-newSiteReconciled).Sub(createdAt)
 
 		// One reconcile is running, and the queue may let one poll go first so that it does not

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -48,7 +49,7 @@ type timedWork func(siteName string, elapsed time.Duration) (reconcile.Result, e
 func startBusyController(t *testing.T, work timedWork) *busyController {
 	start := time.Now()
 	busy := &busyController{
-		client:     fake.NewClientBuilder().WithScheme(newScheme()).WithStatusSubresource(&Site{}).Build(),
+		client:     fake.NewClientBuilder().WithScheme(keeptest.NewScheme()).WithStatusSubresource(&keeptest.Site{}).Build(),
 		reconciles: map[string]int{},
 	}
 	reconciler := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
@@ -56,12 +57,12 @@ func startBusyController(t *testing.T, work timedWork) *busyController {
 		busy.reconciles[req.Name]++
 		busy.mu.Unlock()
 
-		var site Site
+		var site keeptest.Site
 		if err := busy.client.Get(ctx, req.NamespacedName, &site); err != nil {
 			return reconcile.Result{}, err
 		}
 		time.Sleep(time.Second)
-		return keep.Status(ctx, busy.client, &site, workReturning(work(req.Name, time.Since(start))))
+		return keep.Status(ctx, busy.client, &site, keeptest.WorkReturning(work(req.Name, time.Since(start))))
 	})
 	captureQueue := func(_ context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 		busy.queue = q.(priorityqueue.PriorityQueue[reconcile.Request])
@@ -73,17 +74,17 @@ func startBusyController(t *testing.T, work timedWork) *busyController {
 		Logger:             logr.Discard().WithName("quiet"),
 		SkipNameValidation: new(true),
 	})
-	must(t, err)
-	must(t, c.Watch(source.Func(captureQueue)))
-	runUntilTestEnds(t, c.Start)
+	keeptest.Must(t, err)
+	keeptest.Must(t, c.Watch(source.Func(captureQueue)))
+	keeptest.RunUntilTestEnds(t, c.Start)
 	synctest.Wait()
 	return busy
 }
 
 // addSite creates a Site, and queues it as an event handler would.
 func (b *busyController) addSite(t *testing.T, name string, priority int) {
-	site := siteNamed(name)
-	must(t, b.client.Create(t.Context(), site))
+	site := keeptest.SiteNamed(name)
+	keeptest.Must(t, b.client.Create(t.Context(), site))
 
 	request := reconcile.Request{NamespacedName: client.ObjectKeyFromObject(site)}
 	b.queue.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, request)
@@ -168,7 +169,7 @@ func TestNewObjectGoesBeforeFailingPolls(t *testing.T) {
 			if elapsed < 10*time.Minute {
 				return reconcile.Result{}, terminatingChildError()
 			}
-			return reconcile.Result{}, errUnavailable
+			return reconcile.Result{}, keeptest.ErrUnavailable
 		})
 		for i := range 100 {
 			busy.addSite(t, fmt.Sprint("old-", i), defaultPriority)

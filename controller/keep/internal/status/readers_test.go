@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/config"
@@ -50,15 +51,15 @@ func TestChangedFieldWakesItsReadersAtOnce(t *testing.T) {
 		},
 	}
 	for name, write := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
 			var seenByReader atomic.Int32
 			c := startWriterAndReader(t, write, &seenByReader)
 			time.Sleep(time.Second) // lets the first reconciles finish
 
-			writer := siteNamed("blog")
-			reload(t, c, writer)
+			writer := keeptest.SiteNamed("blog")
+			keeptest.Reload(t, c, writer)
 			writer.Labels = map[string]string{"write": "now"}
-			must(t, c.Update(t.Context(), writer))
+			keeptest.Must(t, c.Update(t.Context(), writer))
 			time.Sleep(5 * time.Second)
 
 			expect.Equal(t, "status.available as seen by the reader", seenByReader.Load(), 1)
@@ -71,7 +72,7 @@ type statusSteps struct {
 	t      *testing.T
 	ctx    context.Context
 	client client.Client
-	site   *Site
+	site   *keeptest.Site
 }
 
 func (s statusSteps) setAvailable() { s.site.Status.Available = 1 }
@@ -82,7 +83,7 @@ func (s statusSteps) saveStatus() {
 
 // callStatus calls keep.Status with work that runs the given steps.
 func (s statusSteps) callStatus(steps ...func()) {
-	err := runInStatus(s.ctx, s.client, s.site, func(context.Context) error {
+	err := keeptest.RunInStatus(s.ctx, s.client, s.site, func(context.Context) error {
 		for _, step := range steps {
 			step()
 		}
@@ -94,10 +95,10 @@ func (s statusSteps) callStatus(steps ...func()) {
 // startWriterAndReader runs a controller for two Sites. The reconcile of "blog" calls write once
 // that Site has a label. The reconcile of "shop" stores the status.available of "blog" in seen.
 func startWriterAndReader(t *testing.T, write func(statusSteps), seen *atomic.Int32) client.Client {
-	mgr := newSiteManager(t, config.Controller{})
+	mgr := keeptest.NewSiteManager(t, config.Controller{})
 	c := mgr.GetClient()
 	reconciler := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-		blog := siteNamed("blog")
+		blog := keeptest.SiteNamed("blog")
 		expect.ErrorIs(t, "get the Site", c.Get(ctx, client.ObjectKeyFromObject(blog), blog), nil)
 		steps := statusSteps{t: t, ctx: ctx, client: c, site: blog}
 
@@ -114,14 +115,14 @@ func startWriterAndReader(t *testing.T, write func(statusSteps), seen *atomic.In
 		return reconcile.Result{}, nil
 	})
 	err := builder.ControllerManagedBy(mgr).
-		For(&Site{}, builder.IgnoreOwnStatus).
+		For(&keeptest.Site{}, builder.IgnoreOwnStatus).
 		TrackReads().
 		WithOptions(controller.Options{MaxConcurrentReconciles: 2}).
 		Complete(reconciler)
-	must(t, err)
+	keeptest.Must(t, err)
 
-	must(t, c.Create(t.Context(), siteNamed("blog")))
-	must(t, c.Create(t.Context(), siteNamed("shop")))
-	runUntilTestEnds(t, mgr.Start)
+	keeptest.Must(t, c.Create(t.Context(), keeptest.SiteNamed("blog")))
+	keeptest.Must(t, c.Create(t.Context(), keeptest.SiteNamed("shop")))
+	keeptest.RunUntilTestEnds(t, mgr.Start)
 	return c
 }

@@ -1,13 +1,14 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
 	"testing"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -29,8 +30,8 @@ func TestWhichReadyReasonCounts(t *testing.T) {
 			keep.SetReadyReason(context.Background(), "Serving", "")
 		}},
 		"a call for another object": {want: "Ready=True/Reconciled", work: func(t *testing.T, ctx context.Context) {
-			c, other := newSite()
-			must(t, runInStatus(ctx, c, other, func(ctx context.Context) error {
+			c, other := keeptest.NewSite()
+			keeptest.Must(t, keeptest.RunInStatus(ctx, c, other, func(ctx context.Context) error {
 				keep.SetReadyReason(ctx, "Serving", "")
 				return nil
 			}))
@@ -41,9 +42,9 @@ func TestWhichReadyReasonCounts(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
+			c, site := keeptest.NewSite()
 
-			must(t, runInStatus(t.Context(), c, site, func(ctx context.Context) error {
+			keeptest.Must(t, keeptest.RunInStatus(t.Context(), c, site, func(ctx context.Context) error {
 				tc.work(t, ctx)
 				return nil
 			}))

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -28,6 +28,7 @@ import (
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -52,7 +53,7 @@ func withStatusWriteHook(base client.WithWatch, hook func(context.Context) error
 func TestFailedWriteOfAReadyObject(t *testing.T) {
 	cause := field.Invalid(field.NewPath("status"), 1, "")
 	invalidErr := apierrors.NewInvalid(schema.GroupKind{}, "blog", field.ErrorList{cause})
-	conflictErr := apierrors.NewConflict(schema.GroupResource{}, "blog", errUnavailable)
+	conflictErr := apierrors.NewConflict(schema.GroupResource{}, "blog", keeptest.ErrUnavailable)
 	tooLargeErr := apierrors.NewRequestEntityTooLargeError("limit is 3145728")
 	etcdErr := apierrors.NewInternalError(errors.New("etcdserver: request is too large"))
 	leaderChangedErr := apierrors.NewInternalError(errors.New("etcdserver: leader changed"))
@@ -72,7 +73,7 @@ func TestFailedWriteOfAReadyObject(t *testing.T) {
 		wantMetric unfinished.State
 	}{
 		"the work fails": {
-			workErr: errUnavailable, writeErrs: []error{invalidErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{invalidErr},
 			wantWrites: 2, wantReady: false, wantMetric: unfinished.Failing,
 		},
 		"the work waits": {
@@ -84,7 +85,7 @@ func TestFailedWriteOfAReadyObject(t *testing.T) {
 			wantWrites: 2, wantReady: false, wantMetric: unfinished.Stalled,
 		},
 		"the second write is rejected too": {
-			workErr: errUnavailable, writeErrs: []error{invalidErr, invalidErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{invalidErr, invalidErr},
 			wantWrites: 2, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the work succeeds": {
@@ -96,67 +97,67 @@ func TestFailedWriteOfAReadyObject(t *testing.T) {
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the request is too large": {
-			workErr: errUnavailable, writeErrs: []error{tooLargeErr, tooLargeErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{tooLargeErr, tooLargeErr},
 			wantWrites: 3, wantReady: false, wantMetric: unfinished.Failing,
 		},
 		"the object is too large for etcd": {
-			workErr: errUnavailable, writeErrs: []error{etcdErr, etcdErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{etcdErr, etcdErr},
 			wantWrites: 3, wantReady: false, wantMetric: unfinished.Failing,
 		},
 		"the repeated write has a conflict": {
-			workErr: errUnavailable, writeErrs: []error{etcdErr, conflictErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{etcdErr, conflictErr},
 			wantWrites: 2, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the write has a conflict": {
-			workErr: errUnavailable, writeErrs: []error{conflictErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{conflictErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the server is busy": {
-			workErr: errUnavailable, writeErrs: []error{apierrors.NewTooManyRequests("busy", 5)},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{apierrors.NewTooManyRequests("busy", 5)},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"etcd changes its leader": {
-			workErr: errUnavailable, writeErrs: []error{leaderChangedErr, leaderChangedErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{leaderChangedErr, leaderChangedErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"etcd is unreachable": {
-			workErr: errUnavailable, writeErrs: []error{noEtcdErr, noEtcdErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{noEtcdErr, noEtcdErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"an invalid value quotes an error of etcd": {
-			workErr: errUnavailable, writeErrs: []error{quotingErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{quotingErr},
 			wantWrites: 2, wantReady: false, wantMetric: unfinished.Failing,
 		},
 		"the server times out": {
-			workErr: errUnavailable, writeErrs: []error{serverTimeoutErr, serverTimeoutErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{serverTimeoutErr, serverTimeoutErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"a proxy does not reach the server": {
-			workErr: errUnavailable, writeErrs: []error{badGatewayErr, badGatewayErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{badGatewayErr, badGatewayErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the token has just expired": {
-			workErr: errUnavailable, writeErrs: []error{unauthorizedErr, unauthorizedErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{unauthorizedErr, unauthorizedErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the server does not answer": {
-			workErr: errUnavailable, writeErrs: []error{context.DeadlineExceeded},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{context.DeadlineExceeded},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the connection breaks": {
-			workErr: errUnavailable, writeErrs: []error{brokenErr},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{brokenErr},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 		"the write fails temporarily": {
-			workErr: errUnavailable, writeErrs: []error{errUnavailable},
+			workErr: keeptest.ErrUnavailable, writeErrs: []error{keeptest.ErrUnavailable},
 			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
 		},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
-			_, err := statusAfterError(t, c, site, nil) // makes the Site ready
-			must(t, err)
+			c, site := keeptest.NewSite()
+			_, err := keeptest.StatusAfterError(t, c, site, nil) // makes the Site ready
+			keeptest.Must(t, err)
 			writes := 0
 			failing := withStatusWriteHook(c, func(context.Context) error {
 				writes++
@@ -168,13 +169,13 @@ func TestFailedWriteOfAReadyObject(t *testing.T) {
 			var note unfinished.Note // through which Status informs the controller's metric
 			ctx := context.WithValue(t.Context(), unfinished.Key{}, &note)
 
-			err = runInStatus(ctx, failing, site, func(context.Context) error {
+			err = keeptest.RunInStatus(ctx, failing, site, func(context.Context) error {
 				site.Status.Available = 1
 				return tc.workErr
 			})
 
-			stored := siteNamed(site.Name)
-			reload(t, c, stored)
+			stored := keeptest.SiteNamed(site.Name)
+			keeptest.Reload(t, c, stored)
 			expect.ErrorIs(t, "Status", err, tc.writeErrs[0])
 			expect.Equal(t, "writes", writes, tc.wantWrites)
 			expect.Equal(t, "Ready", meta.IsStatusConditionTrue(stored.Status.Conditions, "Ready"), tc.wantReady)
@@ -187,9 +188,9 @@ func TestFailedWriteOfAReadyObject(t *testing.T) {
 // A single failure is no rejection. Ready=False must not be stored without the fields that the work
 // has set with it, because the retry would not set a field that records the transition.
 func TestSingleFailedWriteLosesNoField(t *testing.T) {
-	c, site := newSite()
-	_, err := statusAfterError(t, c, site, nil) // makes the Site ready
-	must(t, err)
+	c, site := keeptest.NewSite()
+	_, err := keeptest.StatusAfterError(t, c, site, nil) // makes the Site ready
+	keeptest.Must(t, err)
 	internalErr := apierrors.NewInternalError(errors.New("unexpected EOF"))
 	writes := 0
 	failingOnce := withStatusWriteHook(c, func(context.Context) error {
@@ -200,7 +201,7 @@ func TestSingleFailedWriteLosesNoField(t *testing.T) {
 		return nil
 	})
 
-	err = runInStatus(t.Context(), failingOnce, site, func(context.Context) error {
+	err = keeptest.RunInStatus(t.Context(), failingOnce, site, func(context.Context) error {
 		site.Status.Available = 1
 		return keep.Waiting("Busy", "busy")
 	})
@@ -229,30 +230,30 @@ func (g *Gauge) DeepCopyObject() runtime.Object {
 
 // A status that never reaches the server must not leave a failing object Ready either.
 func TestStatusThatCannotBeEncodedEndsReady(t *testing.T) {
-	gauge, scheme := &Gauge{ObjectMeta: named("load")}, runtime.NewScheme()
+	gauge, scheme := &Gauge{ObjectMeta: keeptest.Named("load")}, runtime.NewScheme()
 	scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, gauge)
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(gauge).WithStatusSubresource(gauge).Build()
 	setRatio := func(ratio float64, workErr error) error {
-		reload(t, c, gauge)
-		return onlyError(keep.Status(t.Context(), c, gauge, func(context.Context, *Gauge) (reconcile.Result, error) {
+		keeptest.Reload(t, c, gauge)
+		return keeptest.OnlyError(keep.Status(t.Context(), c, gauge, func(context.Context, *Gauge) (reconcile.Result, error) {
 			gauge.Status.Ratio = ratio
 			return reconcile.Result{}, workErr
 		}))
 	}
-	must(t, setRatio(0.5, nil))
+	keeptest.Must(t, setRatio(0.5, nil))
 
-	err := setRatio(math.NaN(), errTimeout)
+	err := setRatio(math.NaN(), keeptest.ErrTimeout)
 
-	wantError(t, err, "encode the status")
-	stored := &Gauge{ObjectMeta: named("load")}
-	reload(t, c, stored)
+	keeptest.WantError(t, err, "encode the status")
+	stored := &Gauge{ObjectMeta: keeptest.Named("load")}
+	keeptest.Reload(t, c, stored)
 	expect.Equal(t, "Ready is False", meta.IsStatusConditionFalse(stored.Status.Conditions, "Ready"), true)
 	expect.Equal(t, "ratio", stored.Status.Ratio, 0.5)
 }
 
 // Only a retry gets the status written, so the error is never terminal, whatever the work returns.
 func TestFailedWriteIsRetried(t *testing.T) {
-	c, site := newSite()
+	c, site := keeptest.NewSite()
 	hanging := withStatusWriteHook(c, func(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
@@ -267,34 +268,34 @@ func TestFailedWriteIsRetried(t *testing.T) {
 		"terminal": {workErr: reconcile.TerminalError(errors.New("failure")), wantMentioned: true},
 	}
 	for name, tc := range tests {
-		runInBubble(t, name, func(t *testing.T) {
-			_, err := statusAfterError(t, hanging, site, tc.workErr)
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
+			_, err := keeptest.StatusAfterError(t, hanging, site, tc.workErr)
 
-			wantError(t, err, "write the status: context deadline exceeded")
+			keeptest.WantError(t, err, "write the status: context deadline exceeded")
 			expect.Equal(t, "the error is terminal", controller.Terminal.Matches(err), false)
 			mentioned := strings.Contains(fmt.Sprint(err), "failure")
 			expect.Equal(t, fmt.Sprintf("%q mentions the work's failure", err), mentioned, tc.wantMentioned)
 		})
 	}
-	runInBubble(t, "stopping the controller ends the write", func(t *testing.T) {
-		reload(t, c, site)
+	keeptest.RunInBubble(t, "stopping the controller ends the write", func(t *testing.T) {
+		keeptest.Reload(t, c, site)
 		ctx, stop := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, stop)
 
-		_, err := keep.Status(ctx, hanging, site, workReturning(reconcile.Result{}, nil))
+		_, err := keep.Status(ctx, hanging, site, keeptest.WorkReturning(reconcile.Result{}, nil))
 
-		wantError(t, err, "write the status: context canceled")
+		keeptest.WantError(t, err, "write the status: context canceled")
 	})
 }
 
 // Work that fails early may leave a required field unset. The error has both problems, with advice.
 func TestRejectedStatusIsExplainedBesideTheErrorOfTheWork(t *testing.T) {
-	f := newFixture(t)
+	f := keeptest.NewFixture(t)
 	causes := field.ErrorList{field.Required(field.NewPath("status.a"), "")}
-	f.failRequest("status Site blog", apierrors.NewInvalid(schema.GroupKind{}, "", causes))
+	f.FailRequest("status Site blog", apierrors.NewInvalid(schema.GroupKind{}, "", causes))
 
-	err := f.runInStatus(func(context.Context) error { return errUnavailable })
+	err := f.RunInStatus(func(context.Context) error { return keeptest.ErrUnavailable })
 
-	wantUnavailable(t, err)
-	wantError(t, err, "give it omitempty")
+	keeptest.WantUnavailable(t, err)
+	keeptest.WantError(t, err, "give it omitempty")
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -21,25 +22,25 @@ import (
 // with a request ID would cause an endless loop with a program that undoes each repair.
 func TestRepairKeepsThePausesOfMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, site := newSite()
-		must(t, onlyError(statusAfterError(t, c, site, keep.Waiting("Busy", "busy"))))
+		c, site := keeptest.NewSite()
+		keeptest.Must(t, keeptest.OnlyError(keeptest.StatusAfterError(t, c, site, keep.Waiting("Busy", "busy"))))
 		writes := 0
 		strict := withStatusWriteHook(c, func(context.Context) error {
 			writes++
 			if isRepaired := writes%2 == 0; isRepaired {
 				return nil
 			}
-			return invalidFieldsError("is too short", "status.conditions[2].reason")
+			return keeptest.InvalidFieldsError("is too short", "status.conditions[2].reason")
 		})
 
 		var pauses []time.Duration
 		for requestID := range 4 {
 			site.Status.Conditions = append(site.Status.Conditions[:2], metav1.Condition{Type: "Available", Status: "True"})
-			must(t, c.Status().Update(t.Context(), site))
+			keeptest.Must(t, c.Status().Update(t.Context(), site))
 
-			result, err := statusAfterError(t, strict, site, keep.Waiting("Busy", "request %d", requestID))
+			result, err := keeptest.StatusAfterError(t, strict, site, keep.Waiting("Busy", "request %d", requestID))
 
-			must(t, err)
+			keeptest.Must(t, err)
 			pauses = append(pauses, result.RequeueAfter)
 		}
 
@@ -58,18 +59,18 @@ func TestRejectionsThatAreNotRepaired(t *testing.T) {
 	}
 	for name, path := range paths {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
-			reload(t, c, site)
+			c, site := keeptest.NewSite()
+			keeptest.Reload(t, c, site)
 			site.Status.Conditions = []metav1.Condition{{Type: "Available", Status: "True"}}
-			must(t, c.Status().Update(t.Context(), site))
-			invalidErr := invalidFieldsError("is not allowed", path)
+			keeptest.Must(t, c.Status().Update(t.Context(), site))
+			invalidErr := keeptest.InvalidFieldsError("is not allowed", path)
 			writes := 0
 			strict := withStatusWriteHook(c, func(context.Context) error {
 				writes++
 				return invalidErr
 			})
 
-			_, err := statusAfterError(t, strict, site, nil)
+			_, err := keeptest.StatusAfterError(t, strict, site, nil)
 
 			expect.ErrorIs(t, "Status", err, invalidErr)
 			expect.Equal(t, "writes", writes, 1)

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -19,18 +19,19 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // keep.Status runs the work of a reconcile, turns its error into conditions, and writes the status.
-// The helper statusAfterError calls it for a freshly read Site, with work that returns a given
+// The helper StatusAfterError calls it for a freshly read Site, with work that returns a given
 // error.
 
 // storedConditions reloads site, and returns its conditions in the form "Type=Status/Reason".
-func storedConditions(t *testing.T, c client.Client, site *Site) []string {
+func storedConditions(t *testing.T, c client.Client, site *keeptest.Site) []string {
 	t.Helper()
-	reload(t, c, site)
+	keeptest.Reload(t, c, site)
 	var all []string
 	for _, condition := range site.Status.Conditions {
 		all = append(all, fmt.Sprintf("%s=%s/%s", condition.Type, condition.Status, condition.Reason))
@@ -42,7 +43,7 @@ func storedConditions(t *testing.T, c client.Client, site *Site) []string {
 // and a conflict leaves the conditions as they were.
 func TestOutcomes(t *testing.T) {
 	waitErr, stallErr := keep.Waiting("Wait", "wait"), keep.Stalled("Stall", "stall")
-	conflictErr := apierrors.NewConflict(schema.GroupResource{}, "x", errTimeout)
+	conflictErr := apierrors.NewConflict(schema.GroupResource{}, "x", keeptest.ErrTimeout)
 	waiting := []string{"Ready=False/Wait", "Reconciling=True/Wait"}
 	retrying := []string{"Ready=False/Retrying", "Reconciling=True/Retrying"}
 	stalled := []string{"Ready=False/Stall", "Stalled=True/Stall"}
@@ -58,24 +59,24 @@ func TestOutcomes(t *testing.T) {
 		"wrapped wait": {workErr: fmt.Errorf("x: %w", waitErr), want: waiting, wantNoErr: true},
 		"two waits":    {workErr: errors.Join(waitErr, keep.Waiting("Second", "wait")), want: waiting, wantNoErr: true},
 
-		"failure":              {workErr: errTimeout, want: retrying},
-		"wait and failure":     {workErr: errors.Join(waitErr, errTimeout), want: retrying},
+		"failure":              {workErr: keeptest.ErrTimeout, want: retrying},
+		"wait and failure":     {workErr: errors.Join(waitErr, keeptest.ErrTimeout), want: retrying},
 		"wait and stall":       {workErr: utilerrors.NewAggregate([]error{waitErr, stallErr}), want: stalled},
 		"stall":                {workErr: stallErr, want: stalled},
 		"stall around a wait":  {workErr: keep.Stalled("Stall", "%w", waitErr), want: stalled},
-		"terminal":             {workErr: reconcile.TerminalError(errTimeout), want: failed},
+		"terminal":             {workErr: reconcile.TerminalError(keeptest.ErrTimeout), want: failed},
 		"terminal stall":       {workErr: reconcile.TerminalError(stallErr), want: stalled},
 		"conflict":             {workErr: conflictErr, want: asBefore},
-		"conflict and failure": {workErr: errors.Join(conflictErr, errTimeout), want: retrying},
+		"conflict and failure": {workErr: errors.Join(conflictErr, keeptest.ErrTimeout), want: retrying},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, site := newSite()
-			_, err := statusAfterError(t, c, site, keep.Stalled("Before", "before"))
-			wantReason(t, err, "Before")
-			reload(t, c, site)
+			c, site := keeptest.NewSite()
+			_, err := keeptest.StatusAfterError(t, c, site, keep.Stalled("Before", "before"))
+			keeptest.WantReason(t, err, "Before")
+			keeptest.Reload(t, c, site)
 			workResult := reconcile.Result{RequeueAfter: time.Hour, Priority: new(3)}
-			work := workReturning(workResult, tc.workErr)
+			work := keeptest.WorkReturning(workResult, tc.workErr)
 			// An error is returned with the priority, but without RequeueAfter.
 			wantResult, wantErr := reconcile.Result{Priority: workResult.Priority}, tc.workErr
 			if tc.wantNoErr {
@@ -102,12 +103,12 @@ func TestOutcomes(t *testing.T) {
 // Status postpones such writes by growing pauses, which it returns as RequeueAfter.
 func TestPausesBetweenMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, site := newSite()
+		c, site := keeptest.NewSite()
 		reportMessage := func(message string) (pause time.Duration) {
-			result, err := statusAfterError(t, c, site, keep.Waiting("Busy", "%s", message))
-			must(t, err)
-			reload(t, c, site)
-			written := readyCondition(site).Message == message
+			result, err := keeptest.StatusAfterError(t, c, site, keep.Waiting("Busy", "%s", message))
+			keeptest.Must(t, err)
+			keeptest.Reload(t, c, site)
+			written := keeptest.ReadyCondition(site).Message == message
 			expect.Equal(t, message+" is written", written, result.RequeueAfter == 0)
 			return result.RequeueAfter
 		}
@@ -142,19 +143,19 @@ func TestMessageThatWaitsGetsAnotherReconcile(t *testing.T) {
 	}{
 		"a long poll":  {workErr: waitErr, workDelay: time.Hour, wantDelay: time.Second},
 		"a short poll": {workErr: waitErr, workDelay: time.Millisecond, wantDelay: time.Millisecond},
-		"terminal":     {workErr: reconcile.TerminalError(errTimeout), wantDelay: time.Second},
-		"retried":      {workErr: errTimeout, wantDelay: 0, wantErr: true},
+		"terminal":     {workErr: reconcile.TerminalError(keeptest.ErrTimeout), wantDelay: time.Second},
+		"retried":      {workErr: keeptest.ErrTimeout, wantDelay: 0, wantErr: true},
 	}
 	for name, tc := range tests {
-		runInBubble(t, name, func(t *testing.T) {
-			c, site := newSite()
+		keeptest.RunInBubble(t, name, func(t *testing.T) {
+			c, site := keeptest.NewSite()
 			var result reconcile.Result
 			var err error
 
 			for i := range 5 { // the fifth message is postponed by a second
 				numberedErr := fmt.Errorf("%d: %w", i, tc.workErr)
-				work := workReturning(reconcile.Result{RequeueAfter: tc.workDelay}, numberedErr)
-				reload(t, c, site)
+				work := keeptest.WorkReturning(reconcile.Result{RequeueAfter: tc.workDelay}, numberedErr)
+				keeptest.Reload(t, c, site)
 				result, err = keep.Status(t.Context(), c, site, work)
 			}
 
@@ -162,10 +163,10 @@ func TestMessageThatWaitsGetsAnotherReconcile(t *testing.T) {
 			expect.Equal(t, fmt.Sprintf("an error is returned (%v)", err), err != nil, tc.wantErr)
 
 			// A new reason is written at once.
-			_, err = statusAfterError(t, c, site, keep.Waiting("New", "new"))
-			must(t, err)
-			reload(t, c, site)
-			expect.Contains(t, "message", readyCondition(site).Message, "new")
+			_, err = keeptest.StatusAfterError(t, c, site, keep.Waiting("New", "new"))
+			keeptest.Must(t, err)
+			keeptest.Reload(t, c, site)
+			expect.Contains(t, "message", keeptest.ReadyCondition(site).Message, "new")
 		})
 	}
 }
@@ -173,16 +174,16 @@ func TestMessageThatWaitsGetsAnotherReconcile(t *testing.T) {
 // Work that builds the status from scratch must not cause a new lastTransitionTime, and so a write.
 func TestClearedStatusKeepsItsTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, site := newSite()
+		c, site := keeptest.NewSite()
 		rebuildStatus := func(context.Context) error {
-			site.Status = SiteStatus{Available: 1}
+			site.Status = keeptest.SiteStatus{Available: 1}
 			return nil
 		}
-		must(t, runInStatus(t.Context(), c, site, rebuildStatus))
+		keeptest.Must(t, keeptest.RunInStatus(t.Context(), c, site, rebuildStatus))
 		version := site.ResourceVersion
 		time.Sleep(time.Minute)
 
-		must(t, runInStatus(t.Context(), c, site, rebuildStatus))
+		keeptest.Must(t, keeptest.RunInStatus(t.Context(), c, site, rebuildStatus))
 
 		expect.Equal(t, "resourceVersion", site.ResourceVersion, version)
 	})
@@ -190,11 +191,11 @@ func TestClearedStatusKeepsItsTimes(t *testing.T) {
 
 // A cancelled context means that the controller is stopping, which says nothing about the object.
 func TestStopIsNotReported(t *testing.T) {
-	c, site := newSite()
+	c, site := keeptest.NewSite()
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 
-	_, err := keep.Status(ctx, c, site, workReturning(reconcile.Result{}, ctx.Err()))
+	_, err := keep.Status(ctx, c, site, keeptest.WorkReturning(reconcile.Result{}, ctx.Err()))
 
 	expect.ErrorIs(t, "Status", err, context.Canceled)
 	expect.Equal(t, "conditions", storedConditions(t, c, site), nil)
@@ -202,61 +203,61 @@ func TestStopIsNotReported(t *testing.T) {
 
 // If Status cannot write conditions to an object, its error says what the object lacks.
 func TestUnusableObjects(t *testing.T) {
-	site := siteNamed("blog")
-	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(site).Build()
+	site := keeptest.SiteNamed("blog")
+	c := fake.NewClientBuilder().WithScheme(keeptest.NewScheme()).WithObjects(site).Build()
 
 	// The kind has no status subresource. IgnoreNotFound must not hide that.
-	_, err := statusAfterError(t, c, site, nil)
-	wantError(t, client.IgnoreNotFound(err), "call WithStatusSubresource")
+	_, err := keeptest.StatusAfterError(t, c, site, nil)
+	keeptest.WantError(t, client.IgnoreNotFound(err), "call WithStatusSubresource")
 
 	// The conditions of a Pod have another type.
 	_, err = keep.Status(t.Context(), c, &corev1.Pod{}, nil)
-	wantError(t, err, "of type []metav1.Condition")
+	keeptest.WantError(t, err, "of type []metav1.Condition")
 
-	_, err = keep.Status(t.Context(), c, (*Site)(nil), nil)
-	wantError(t, err, "of type []metav1.Condition")
+	_, err = keep.Status(t.Context(), c, (*keeptest.Site)(nil), nil)
+	keeptest.WantError(t, err, "of type []metav1.Condition")
 
-	_, err = keep.Status(t.Context(), c, &Site{}, nil)
-	wantError(t, err, "read it with the client first")
+	_, err = keep.Status(t.Context(), c, &keeptest.Site{}, nil)
+	keeptest.WantError(t, err, "read it with the client first")
 }
 
 // It is not an error if a terminating object loses its last finalizer during the work.
 func TestObjectThatIsGoneNeedsNoStatus(t *testing.T) {
 	tests := map[string]struct {
-		work         func(*fixture)
+		work         func(*keeptest.Fixture)
 		wantRequests []string // a "live get" asks the server whether the object is gone
 	}{
 		"removed by others": {
-			work:         func(f *fixture) { f.patchAsUser(siteNamed("blog"), removeFinalizers) },
+			work:         func(f *keeptest.Fixture) { f.PatchAsUser(keeptest.SiteNamed("blog"), keeptest.RemoveFinalizers) },
 			wantRequests: []string{"status", "live get"},
 		},
 		"written, and then removed by others": {
-			work: func(f *fixture) {
-				f.patchAsUser(f.site, `{"metadata":{"labels":{"a":"b"}}}`)
-				f.patchAsUser(siteNamed("blog"), removeFinalizers)
+			work: func(f *keeptest.Fixture) {
+				f.PatchAsUser(f.Site, `{"metadata":{"labels":{"a":"b"}}}`)
+				f.PatchAsUser(keeptest.SiteNamed("blog"), keeptest.RemoveFinalizers)
 			},
 			wantRequests: []string{"get", "live get"},
 		},
 		"removed by its own clean-up": {
-			work: func(f *fixture) {
-				_, err := keep.Finalizer(f.ctx, f, f.site, siteFinalizer, doNothing)
-				must(f.t, err)
+			work: func(f *keeptest.Fixture) {
+				_, err := keep.Finalizer(f.Context, f, f.Site, keeptest.SiteFinalizer, keeptest.DoNothing)
+				keeptest.Must(f.T, err)
 			},
 			wantRequests: []string{"patch"},
 		},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.startDeletingSite()
+			f := keeptest.NewFixture(t)
+			f.StartDeletingSite()
 
-			err := f.runInStatus(func(context.Context) error {
+			err := f.RunInStatus(func(context.Context) error {
 				tc.work(f)
 				return nil
 			})
 
-			must(t, err)
-			expect.Equal(t, "requests", f.sentVerbs, tc.wantRequests)
+			keeptest.Must(t, err)
+			expect.Equal(t, "requests", f.SentVerbs, tc.wantRequests)
 		})
 	}
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package keep_test
+package status_test
 
 import (
 	"context"
@@ -12,10 +12,10 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/reads"
@@ -25,73 +25,60 @@ import (
 // end of the wait might trigger no reconcile.
 const defaultPoll = 10 * time.Second
 
-// These types stand in for a controller, and tell keep what it watches.
-type (
-	watchesNothing struct{}
-	ownsAllKinds   struct{}               // sees the objects that have a controller reference
-	tracksAllReads struct{ ownsAllKinds } // has TrackReads, and so sees all that it reads
-)
-
-func (watchesNothing) Watches(schema.GroupKind) bool { return false }
-
-func (ownsAllKinds) Watches(schema.GroupKind) bool { return true }
-
-func (tracksAllReads) ChildIsUntracked(context.Context, schema.GroupKind) {}
-
 // waitingWork is the work of a reconcile that ends in a Waiting error.
-type waitingWork func(context.Context, *fixture) error
+type waitingWork func(context.Context, *keeptest.Fixture) error
 
 // requeueAfterWait returns the RequeueAfter of keep.Status for work, which must wait with the given
 // reason. workDelay is the RequeueAfter that the reconciler itself asks for.
-func (f *fixture) requeueAfterWait(work waitingWork, reason string, workDelay time.Duration) time.Duration {
-	f.t.Helper()
-	result, err := keep.Status(f.ctx, f, f.site, func(ctx context.Context, _ *Site) (reconcile.Result, error) {
+func requeueAfterWait(f *keeptest.Fixture, work waitingWork, reason string, workDelay time.Duration) time.Duration {
+	f.T.Helper()
+	result, err := keep.Status(f.Context, f, f.Site, func(ctx context.Context, _ *keeptest.Site) (reconcile.Result, error) {
 		err := work(ctx, f)
-		wantReason(f.t, err, reason)
+		keeptest.WantReason(f.T, err, reason)
 		return reconcile.Result{RequeueAfter: workDelay}, err
 	})
-	must(f.t, err)
+	keeptest.Must(f.T, err)
 	return result.RequeueAfter
 }
 
 // A wait for a deletion always polls, even if the reconciler asks for a longer delay.
 func TestWaitForADeletionPolls(t *testing.T) {
 	tests := map[string]waitingWork{
-		"Apply": func(ctx context.Context, f *fixture) error {
-			return f.set.Apply(ctx, f, f.site, configMap("home"))
+		"Apply": func(ctx context.Context, f *keeptest.Fixture) error {
+			return f.Set.Apply(ctx, f, f.Site, keeptest.ConfigMap("home"))
 		},
-		"Delete": func(ctx context.Context, f *fixture) error {
-			return f.set.Delete(ctx, f, f.site)
+		"Delete": func(ctx context.Context, f *keeptest.Fixture) error {
+			return f.Set.Delete(ctx, f, f.Site)
 		},
-		"Ready": func(_ context.Context, f *fixture) error {
-			return keep.Ready(f.reload(configMap("home")))
+		"Ready": func(_ context.Context, f *keeptest.Fixture) error {
+			return keep.Ready(f.Reload(keeptest.ConfigMap("home")))
 		},
-		"an earlier stage": func(ctx context.Context, f *fixture) error {
-			return f.set.ApplyStages(ctx, f, f.site, []client.Object{configMap("home")}, nil)
+		"an earlier stage": func(ctx context.Context, f *keeptest.Fixture) error {
+			return f.Set.ApplyStages(ctx, f, f.Site, []client.Object{keeptest.ConfigMap("home")}, nil)
 		},
 	}
 	for name, work := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.mustApply(configMap("home"))
-			f.makeTerminating(configMap("home"))
+			f := keeptest.NewFixture(t)
+			f.MustApply(keeptest.ConfigMap("home"))
+			f.MakeTerminating(keeptest.ConfigMap("home"))
 
-			got := f.requeueAfterWait(work, "ChildDeleting", time.Hour)
+			got := requeueAfterWait(f, work, "ChildDeleting", time.Hour)
 
 			expect.Equal(t, "RequeueAfter", got, defaultPoll)
 		})
 	}
 
 	t.Run("a terminating owner that is not the reconciled object", func(t *testing.T) {
-		f := newFixture(t)
-		owner := configMap("owner")
+		f := keeptest.NewFixture(t)
+		owner := keeptest.ConfigMap("owner")
 		owner.UID = "owner"
 		owner.DeletionTimestamp = new(metav1.Now())
-		work := func(ctx context.Context, f *fixture) error {
-			return f.set.Apply(ctx, f, owner, configMap("home"))
+		work := func(ctx context.Context, f *keeptest.Fixture) error {
+			return f.Set.Apply(ctx, f, owner, keeptest.ConfigMap("home"))
 		}
 
-		got := f.requeueAfterWait(work, "Deleting", 0)
+		got := requeueAfterWait(f, work, "Deleting", 0)
 
 		expect.Equal(t, "RequeueAfter", got, defaultPoll)
 	})
@@ -115,17 +102,17 @@ func TestWaitForAChangePollsUnlessItIsWatched(t *testing.T) {
 			want    time.Duration
 		}{
 			"no controller": {watcher: nil, want: 0}, // as in a unit test
-			"no watch":      {watcher: watchesNothing{}, want: defaultPoll},
-			"Owns":          {watcher: ownsAllKinds{}, want: wait.wantWithOwns},
-			"TrackReads":    {watcher: tracksAllReads{}, want: 0},
+			"no watch":      {watcher: keeptest.WatchesNothing{}, want: defaultPoll},
+			"Owns":          {watcher: keeptest.OwnsAllKinds{}, want: wait.wantWithOwns},
+			"TrackReads":    {watcher: keeptest.TracksAllReads{}, want: 0},
 		}
 		for controllerName, tc := range controllers {
 			t.Run(waitName+", "+controllerName, func(t *testing.T) {
-				f := newFixture(t)
-				f.ctx = reads.WithWatcher(f.ctx, tc.watcher)
+				f := keeptest.NewFixture(t)
+				f.Context = reads.WithWatcher(f.Context, tc.watcher)
 
-				withoutDelay := f.requeueAfterWait(wait.work, wait.reason, 0)
-				withDelay := f.requeueAfterWait(wait.work, wait.reason, time.Hour)
+				withoutDelay := requeueAfterWait(f, wait.work, wait.reason, 0)
+				withDelay := requeueAfterWait(f, wait.work, wait.reason, time.Hour)
 
 				expect.Equal(t, "RequeueAfter", withoutDelay, tc.want)
 				expect.Equal(t, "RequeueAfter if the reconciler sets one", withDelay, time.Hour)
@@ -134,20 +121,20 @@ func TestWaitForAChangePollsUnlessItIsWatched(t *testing.T) {
 	}
 }
 
-func waitForJob(ctx context.Context, f *fixture) error {
-	job := &batchv1.Job{ObjectMeta: named("run")}
-	return f.set.ApplyStages(ctx, f, f.site, []client.Object{job})
+func waitForJob(ctx context.Context, f *keeptest.Fixture) error {
+	job := &batchv1.Job{ObjectMeta: keeptest.Named("run")}
+	return f.Set.ApplyStages(ctx, f, f.Site, []client.Object{job})
 }
 
-func waitForJobInJoinedError(ctx context.Context, f *fixture) error {
+func waitForJobInJoinedError(ctx context.Context, f *keeptest.Fixture) error {
 	return errors.Join(keep.Waiting("Busy", "wait"), fmt.Errorf("run: %w", waitForJob(ctx, f)))
 }
 
-func waitForRetainedJob(ctx context.Context, f *fixture) error {
-	job := &batchv1.Job{ObjectMeta: named("run")}
-	return f.set.ApplyStages(ctx, f, f.site, []client.Object{retained(job)})
+func waitForRetainedJob(ctx context.Context, f *keeptest.Fixture) error {
+	job := &batchv1.Job{ObjectMeta: keeptest.Named("run")}
+	return f.Set.ApplyStages(ctx, f, f.Site, []client.Object{keeptest.Retained(job)})
 }
 
-func waitForMissingSecret(ctx context.Context, f *fixture) error {
-	return onlyError(keep.FinalizerUsing(ctx, f, f.site, siteFinalizer, secretNamed("login"), doNothing))
+func waitForMissingSecret(ctx context.Context, f *keeptest.Fixture) error {
+	return keeptest.OnlyError(keep.FinalizerUsing(ctx, f, f.Site, keeptest.SiteFinalizer, keeptest.SecretNamed("login"), keeptest.DoNothing))
 }
