@@ -17,8 +17,10 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// Whatever state the Deployment is in, WithPodReason keeps the condition and the reason of the error,
-// and lists pods only if they can explain something.
+// Whatever state the Deployment is in, WithPodReason keeps the condition and the reason of the
+// error, and lists pods only if they can explain something. It lists them from the API server while
+// the workload is not ready, and only adds text, so a role without access to pods changes nothing
+// but the message.
 func TestPodReasonKeepsTheError(t *testing.T) {
 	t.Parallel()
 	ns := namespace(t)
@@ -63,7 +65,8 @@ func TestPodReasonKeepsTheError(t *testing.T) {
 	}
 }
 
-// A workload that waits for an unbound PVC names that PVC's storage class, and no other PVC's.
+// A workload that waits for an unbound PVC names that PVC's storage class, and no other PVC's. The
+// class is not looked up, because reading it would need a ClusterRole.
 func TestReadinessNamesAMistypedStorageClass(t *testing.T) {
 	t.Parallel()
 	ns := namespace(t)

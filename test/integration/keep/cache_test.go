@@ -40,7 +40,9 @@ func TestOnlyWatchedChildrenAreSkipped(t *testing.T) {
 	expect.Equal(t, "writes for an unwatched child", applyAndCountWrites(t.Context()), 1)
 }
 
-// A child that the cache's selector hides could never be pruned, so updating it is an error.
+// A child that the cache's selector hides could never be pruned, so updating it is an error. The
+// child is still applied first, because the apply may add the selected label. New children are
+// exempt from the check, which a cache without read-your-writes consistency would always fail.
 func TestOwnChildIsHidden(t *testing.T) {
 	f := newFixture(t)
 	c := f.cachedClient(f.withLabelSelector(&corev1.ConfigMap{}, "shown"))
@@ -112,7 +114,8 @@ func TestCacheIsBehind(t *testing.T) {
 }
 
 // The client remembers that a kind is not installed. That must not keep it from pruning a child of
-// that kind that it has created since.
+// that kind that it has created since. A missing kind is looked up once a minute. It is the client
+// that keeps this state, because it knows whether it has written that kind in the meantime.
 func TestKindIsInstalledLater(t *testing.T) {
 	f := newFixture(t)
 	c := f.cachedClient(ctrl.Options{})

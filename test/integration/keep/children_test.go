@@ -23,6 +23,10 @@ import (
 
 // Apply takes over the fields that the operator once set with Create or Update, and so removes
 // those that it no longer sets. Other writers' fields and the server's defaults stay.
+//
+// Because caches may strip managedFields, the set's label is what marks the takeover as done.
+// Finalizers and owner references are excluded: another controller may have set them under the same
+// field manager name, and losing one would skip a cleanup.
 func TestEarlierFieldsAreDropped(t *testing.T) {
 	for name, options := range cacheConfigurations {
 		t.Run(name, func(t *testing.T) {

@@ -187,6 +187,9 @@ func (f *fixture) runBrokerWithSeparatePassword() {
 	}
 }
 
+// A password that is recorded for another set counts as lost only if the call's StatefulSet has
+// data. That catches a password that moves between sets after its loss, but lets an operator create
+// a Secret of the same name in each of several clusters.
 func TestLostPasswordStaysLostWhenItMovesToTheStatefulSetsCall(t *testing.T) {
 	for name, prepare := range map[string]func(*fixture){
 		"the StatefulSet runs":        func(*fixture) {},

@@ -59,6 +59,8 @@ func (f *fixture) wantPVCReads(got pvcReads, wantLists, wantItems int) {
 	expect.Equal(f.T, "listed PVCs", got.items, wantItems)
 }
 
+// PVCs are listed by the selector's labels, so that the traffic does not depend on other
+// applications' PVCs.
 func TestStatefulSetReadsOnlyItsOwnClaims(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare              func(*fixture) (otherChildren []client.Object)

@@ -84,6 +84,8 @@ func TestCopyInAnotherNamespaceWaitsForItsData(t *testing.T) {
 	other.must(other.reconcileData(other.database("1")...))
 }
 
+// Annotations get copied, so an entry of the record proves ownership only for the UID that wrote
+// it.
 func TestCopiedAnnotationTakesNoStrangersData(t *testing.T) {
 	f, other := newFixture(t), newSerialFixture(t)
 	f.must(f.reconcileData(f.database("1")...))

@@ -54,6 +54,7 @@ func TestLossIsConfirmedWithALiveRead(t *testing.T) {
 	f.wantConfigMaps("pods=2")
 }
 
+// A protected child can disappear during the call, so its creation checks for a loss again.
 func TestChildDeletedAfterItsReadIsNotCreated(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.reconcileData(keep.With(f.volume("data"), keep.Retain)))
@@ -68,7 +69,9 @@ func TestChildDeletedAfterItsReadIsNotCreated(t *testing.T) {
 	f.wantNoConfigMaps()
 }
 
-// The ConfigMap stands for a RoleBinding that allows the read.
+// While one protected child cannot be read, none is created, because the record on it might name
+// the others. The remaining children are applied, even in later stages, since one of them may grant
+// the access. The ConfigMap stands for a RoleBinding that allows the read.
 func TestNoDataIsCreatedWhileASiblingIsUnread(t *testing.T) {
 	f := newFixture(t)
 	c := f.clientWithHook(func(_ string, obj client.Object) error {
@@ -227,6 +230,8 @@ func TestRefusedAnnotationIsLoggedOnceAndWrittenAfterARestart(t *testing.T) {
 	expect.Equal(t, "the owner is annotated", f.site.Annotations[dataAnnotation] != "", true)
 }
 
+// Programs copy an owner's annotations into pod templates, so keep removes its own from every
+// manifest.
 func TestRecordRestartsNoPod(t *testing.T) {
 	for name, own := range map[string]string{"no other annotation": "null", "another one": `{"wherry.dev/simulate":"x"}`} {
 		t.Run(name, func(t *testing.T) {
@@ -255,7 +260,9 @@ func TestRecordRestartsNoPod(t *testing.T) {
 	}
 }
 
-// Secrets are usually not cached, so the password's own read is the only request.
+// Secrets are usually not cached, so the password's own read is the only request. A call that
+// retains all its children of an uncached kind prunes by the metadata that TrackReads watches, and
+// sends a List only if that metadata shows a member of the set.
 func TestSettledOwnerCostsOneRequest(t *testing.T) {
 	type counterKey struct{}
 	f := newFixture(t)

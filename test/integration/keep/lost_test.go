@@ -76,6 +76,7 @@ func TestLostChildIsSkippedWithKeepGoing(t *testing.T) {
 }
 
 // An annotation that was committed to git must not hide the next loss, not even of a later owner.
+// So the value that gives up a child covers the UIDs of both the owner and the lost object.
 func TestGiveUpFitsOnlyOneLoss(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.reconcileData(f.database("1")...))
@@ -139,6 +140,10 @@ func TestRebuildableDataIsCreatedAgain(t *testing.T) {
 }
 
 // Any one of the three places is evidence.
+//
+// Unlike the writes of External and of the finalizers, that of the owner's annotation succeeds for
+// a stale owner, because a program that reads its owner only once would otherwise never record its
+// data.
 func TestRecordSurvives(t *testing.T) {
 	loseAll := func(f *fixture) { f.lose(f.password("login"), f.volume("data")) }
 	for name, disaster := range map[string]func(*fixture){
@@ -270,6 +275,8 @@ func TestDeleteIgnoresTheRecord(t *testing.T) {
 }
 
 // Cleanups look for the cause of this error, and would otherwise block the namespace's deletion.
+// Nothing can be restored in a terminating namespace, so a loss there does not stall, and Apply
+// returns the server's error. A dry run detects this case.
 func TestLostDataInATerminatingNamespace(t *testing.T) {
 	for name, lose := range map[string]func(*fixture, client.Object){
 		"missing":     func(f *fixture, pvc client.Object) { f.lose(pvc) },

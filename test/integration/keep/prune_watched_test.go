@@ -24,7 +24,7 @@ import (
 )
 
 // Pruning may trust the metadata that TrackReads watches only if the late event of a child is sure
-// to cause another reconcile.
+// to cause another reconcile. Otherwise, Apply always sends a List.
 func TestPruningNeedsNoEventThatMayNotCome(t *testing.T) {
 	touch := func(f *fixture) { f.patch(f.site, `{"metadata":{"labels":{"touched":"true"}}}`) }
 	noEvents := predicate.NewPredicateFuncs(func(client.Object) bool { return false })

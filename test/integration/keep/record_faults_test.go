@@ -62,6 +62,8 @@ func (f *fixture) useSiteWithLimitedConditions(limit string, config *rest.Config
 	return c
 }
 
+// If the CRD rejects the HasData condition, the controller sends it again only with another change
+// of the status, so that idle reconciles write nothing.
 func TestCRDWithoutRoomForTheRecordCostsNoIdleWrite(t *testing.T) {
 	for _, limit := range []string{"types", "number"} {
 		t.Run(limit, func(t *testing.T) {
@@ -143,6 +145,9 @@ func (f *fixture) annotationsAfter(c client.Client, steps ...func()) string {
 	return strings.Join(annotated, " ")
 }
 
+// The owner's annotation is written when the record changes, before the other two places. If
+// somebody removes it, it is written again once for each generation, because always restoring it
+// would start a fight. The count is kept in memory.
 func TestRemovedAnnotationReturnsOnceForEachGeneration(t *testing.T) {
 	f := newFixture(t)
 	nothing := func() {}
@@ -173,7 +178,8 @@ func TestFailedReturnOfTheAnnotationStallsNobody(t *testing.T) {
 	expect.Equal(t, "the owner is annotated after each reconcile", got, "yes no yes")
 }
 
-// The generation of a Deployment rises whenever its annotations change.
+// The generation of a Deployment rises whenever its annotations change. So the generation of a
+// built-in owner is ignored when Apply decides whether to restore its annotation.
 func TestAnnotationOfADeploymentStartsNoFight(t *testing.T) {
 	f := newFixture(t)
 	owner := deploymentFor(f.site)
@@ -193,7 +199,8 @@ func TestAnnotationOfADeploymentStartsNoFight(t *testing.T) {
 	expect.Equal(t, "writes of the annotation", writes, 2)
 }
 
-// What this reconcile left behind would stall the next owner of that name.
+// What this reconcile left behind would stall the next owner of that name. So Apply lists the owner
+// before it creates retained data, which is of no use without its siblings.
 func TestDeletedOwnerGetsNoNewData(t *testing.T) {
 	for name, build := range map[string]func(*fixture) client.Object{
 		"PVC":               func(f *fixture) client.Object { return retained(f.volume("data")) },

@@ -19,6 +19,7 @@ import (
 
 // If the server rejects the status of a failed reconcile, the object must not go on showing
 // Ready=True. keep.Status then writes Ready=False, and leaves the other stored fields as they are.
+// That includes the observed generations, because the reconciler may use them to detect a new spec.
 func TestRejectedStatusEndsReady(t *testing.T) {
 	tests := map[string]struct {
 		makeInvalid func(*SiteStatus)

@@ -118,7 +118,9 @@ func TestExternalRestoresAnOldCondition(t *testing.T) {
 	f.wantStored("Created", "True/Found")
 }
 
-// Ready recovers with the pods, although the work never gives its own condition a time.
+// Ready recovers with the pods, although the work never gives its own condition a time. An invalid
+// value that reappears is repaired again, because the server no longer tolerates it after the first
+// repair.
 func TestReadyFollowsWorkThatSetsNoTime(t *testing.T) {
 	losePods := func(ctx context.Context, site *Site) error {
 		site.Status.Conditions[0] = metav1.Condition{Type: "Available", Status: "False", Reason: "Down"}

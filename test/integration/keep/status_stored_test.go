@@ -18,7 +18,8 @@ import (
 
 // In these tests, the work inside keep.Status sends writes of its own.
 
-// A field that the work stores, and then clears in memory, is cleared on the server too.
+// A field that the work stores, and then clears in memory, is cleared on the server too. To notice
+// that, Status reads the stored status again if the work has written the object.
 func TestSavedStatusFieldIsCleared(t *testing.T) {
 	for name, options := range cacheConfigurations {
 		t.Run(name, func(t *testing.T) {

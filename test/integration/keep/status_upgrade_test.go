@@ -167,6 +167,8 @@ func TestSaveStatusRepairsOldConditions(t *testing.T) {
 }
 
 // The server tolerates another controller's invalid reason only as long as nobody changes it.
+// Sending an invalid condition back unchanged works only with both validation ratcheting and
+// listType=map.
 func TestToleratedReasonIsNotRepaired(t *testing.T) {
 	f := newUpgradeFixture(t, mapSchema, scannedWithASpace, oldReady, bareAvailable)
 	updateAsScanner := func(site *Site) error {

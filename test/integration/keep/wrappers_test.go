@@ -19,7 +19,8 @@ import (
 
 // Apply has two optimizations for an unchanged child: its patch is not encoded, and the list for
 // pruning omits it. A user's client wrapper may defeat either one, but the result must be the same,
-// and the wrapper must be able to read the patch.
+// and the wrapper must be able to read the patch. Apply asks the cache to omit the desired children
+// from that list, which saves decoding them.
 func TestWrappersReadPatchesAndPrune(t *testing.T) {
 	tests := map[string]struct {
 		wrapper spyClient

@@ -75,7 +75,9 @@ func TestBackupOfAChildIsNotPruned(t *testing.T) {
 	}
 }
 
-// A real child must not be mistaken for a copy, or it would never be deleted.
+// A real child must not be mistaken for a copy, or it would never be deleted. So a child without
+// the owner label is pruned. For a child that is passed to Apply, the controller reference alone
+// proves ownership, so that Apply can restore a label that someone has edited.
 func TestRealChildIsPrunedWhateverItsHistory(t *testing.T) {
 	histories := map[string]func(*keeptest.Fixture){
 		"no owner label, as written by Wherry 0.4.0": func(f *keeptest.Fixture) {

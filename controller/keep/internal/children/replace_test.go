@@ -265,6 +265,10 @@ func TestHeadlessServiceIsReplacedOnlyForAnAddress(t *testing.T) {
 }
 
 // If a webhook makes the new Service headless again, further replacements would loop forever.
+//
+// The server accepts an update that asks for a cluster IP for a headless Service, but assigns none.
+// Replace therefore recreates such a Service even if its manifest is unchanged, unless admission
+// made it headless when it was created.
 func TestServiceThatAWebhookMakesHeadlessIsReplacedOnce(t *testing.T) {
 	f := keeptest.NewFixture(t)
 	service := keeptest.FromJSONFields(t, `"apiVersion":"v1","kind":"Service",

@@ -18,6 +18,10 @@ import (
 
 // The error of Apply ends up in the owner's status, which more people can read than the Secret. So
 // the Secret's values are removed from the server's message.
+//
+// In a message from a webhook or policy, redaction finds only complete values of at least four
+// bytes, and misses one in which the webhook has replaced several invalid UTF-8 bytes with a single
+// U+FFFD.
 func TestErrorAboutASecretHasNoValue(t *testing.T) {
 	const (
 		webhookPrefix = `admission webhook "login.example.com" denied the request: `

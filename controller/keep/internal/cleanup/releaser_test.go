@@ -252,6 +252,7 @@ func TestReleaserReadsOnlyWhatAUserHoldsUp(t *testing.T) {
 
 // Annotations can contain a Secret's data, so the releaser shares the "tracked" informer of
 // TrackReads, which strips them. With a field selector it needs an ordinary "metadata" informer.
+// The releaser's reads bypass the cache.
 func TestReleaserSharesTheStrippedWatch(t *testing.T) {
 	twoNamespaces := map[string]cache.Config{"default": {}, "other": {}}
 	byName := map[client.Object]cache.ByObject{

@@ -143,6 +143,8 @@ func TestFastParentDoesNotHoldUpACreation(t *testing.T) {
 	})
 }
 
+// The annotation is optional, and is restored at most hourly, because a policy or a parent may
+// refuse it.
 func TestOverwrittenRecordStartsNoFight(t *testing.T) {
 	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
 		for range 2 {

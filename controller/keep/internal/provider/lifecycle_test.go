@@ -121,7 +121,7 @@ func TestRefusedCreationIsSentAgainAtOnce(t *testing.T) {
 }
 
 // An error that a person must fix stays visible during the wait, instead of turning into
-// "Creating".
+// "Creating". For that, the condition keeps the reason of the Stalled error.
 func TestRejectedCreationStaysStalled(t *testing.T) {
 	for reason, createErr := range map[string]error{
 		"NameTaken": keep.Stalled("NameTaken", "already exists"),
@@ -212,6 +212,10 @@ func TestResourceInAnotherAccount(t *testing.T) {
 
 // An optional record is switched off, and on again while the provider still shows it. If it then
 // disappears, it is created again only if the provider had accepted a deletion.
+//
+// During a deletion, the condition carries a message until the provider accepts the request. Ensure
+// can set the condition back to True only before that point, because an accepted deletion may still
+// complete.
 func TestResourceIsSwitchedOffAndOn(t *testing.T) {
 	tests := map[string]struct {
 		deleteErrs    []error

@@ -32,6 +32,8 @@ func reconcileAndRebuild(m *keeptest.MailOperator) {
 	}))
 }
 
+// Status restores External's condition if the reconciler has dropped it after Ensure, because the
+// wait for a creation and the token that gives up a resource depend on the condition's time.
 func TestRebuiltStatusCausesNoDuplicate(t *testing.T) {
 	keeptest.RunWithAndWithoutPlace(t, func(t *testing.T, m *keeptest.MailOperator) {
 		m.Recreate = true

@@ -122,6 +122,10 @@ func TestGuessHidesNoCertainCause(t *testing.T) {
 
 // Some controllers write observedGeneration as a string, which may be a hash. It counts only if it
 // is a decimal number that does not exceed the generation.
+//
+// An observedGeneration that is a string is ignored in two cases. One that is not a number or
+// exceeds the generation is probably a hash, and Istio, whose status has no Ready, Available, phase
+// or state, does not keep it up to date.
 func TestObservedGenerationAsAString(t *testing.T) {
 	for value, want := range map[string]readiness{
 		"0": isOutdated,

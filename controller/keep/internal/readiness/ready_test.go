@@ -149,6 +149,8 @@ func TestReadyJob(t *testing.T) {
 	})
 }
 
+// A Pod with "restartPolicy: Always" has failed if it has succeeded, because it was stopped, for
+// example by a node shutdown, and will not start again.
 func TestReadyPod(t *testing.T) {
 	const hint = "; to see why, run: kubectl describe pod web"
 	checkReadiness(t, podKind, noNamespace, readinessCases{

@@ -21,6 +21,8 @@ const (
 )
 
 // A lower-case ready=True shows that a failure is over. A later failure also needs "state: ready".
+// A success can override a guessed failure, because some controllers leave past failures in their
+// conditions after they recover.
 func TestPastAndCurrentFailures(t *testing.T) {
 	hasError := notReady("it has error=True")
 	laterError := conditionsYAML("ready=True"+earlier, "error=True"+later)

@@ -59,6 +59,10 @@ func verdictOn(kind string, err error) verdict {
 
 // Errors recorded from several versions of the API server must all get the same verdict.
 // TestRecordedAnswersAreReal in test/integration/keep has the request for each case name.
+//
+// One mistake can cause several messages: a volume with two sources also makes its mounts "not
+// found". So the text is used only to detect a duplicate node port and an object whose last field
+// was removed.
 func TestAnswersOfRealServers(t *testing.T) {
 	const (
 		deployment = "Deployment.apps"

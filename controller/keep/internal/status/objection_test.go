@@ -36,6 +36,8 @@ func (work successfulWork) run(t *testing.T, c client.Client, site *keeptest.Sit
 }
 
 // A reconciler that says "not ready" in a condition and returns nil is never reported as ready.
+// Status stores Ready=Unknown and fails, because storing False would make the next objection look
+// like a value left over from this reconcile.
 func TestOwnConditionIsAnObjection(t *testing.T) {
 	const ownWrite, afterSave = "and writes it", "after SaveStatus"
 	for name, work := range map[string]successfulWork{

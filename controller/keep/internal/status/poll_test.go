@@ -30,7 +30,9 @@ func terminatingChildError() error {
 }
 
 // Status polls at a tenth of the time that the object has waited, but between ten seconds and a
-// minute. A poll that has slowed down gets a low priority.
+// minute. A poll that has slowed down gets a low priority. That priority is a reserved value, which
+// lets the controller restore the default afterwards, and it never overrides a priority that the
+// operator has set.
 func TestPollsSlowDown(t *testing.T) {
 	lowPriority := new(unfinished.SlowPoll)
 	deletionErr := terminatingChildError()
