@@ -36,6 +36,9 @@ func unshareFields(value reflect.Value) error {
 		var err error
 		switch {
 		case !isVisible(field):
+			if isHiddenState(field) {
+				unshareOneLevel(fieldValue)
+			}
 		case isFlattened(field):
 			err = unshareFields(fieldValue)
 		default:
@@ -46,6 +49,22 @@ func unshareFields(value reflect.Value) error {
 		}
 	}
 	return nil
+}
+
+// unshareOneLevel replaces a slice or a map with a shallow copy. It goes no deeper, because a field that
+// is hidden from JSON may lead to something that must not be copied, such as a connection.
+func unshareOneLevel(value reflect.Value) {
+	switch {
+	case value.IsZero():
+	case value.Kind() == reflect.Slice:
+		value.Set(reflect.AppendSlice(reflect.MakeSlice(value.Type(), 0, value.Len()), value))
+	case value.Kind() == reflect.Map:
+		copied := reflect.MakeMap(value.Type())
+		for key, item := range value.Seq2() {
+			copied.SetMapIndex(key, item)
+		}
+		value.Set(copied)
+	}
 }
 
 // unshare replaces value, which must be settable, with a deep copy of it.
