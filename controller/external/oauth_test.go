@@ -72,6 +72,23 @@ func TestOAuthTokenIsSharedAndRenewed(t *testing.T) {
 	})
 }
 
+// The example logs in, and the client ID is redacted like any other value of the Secret.
+func TestOAuthExample(t *testing.T) {
+	inBubble(t, &oauthService{}, ThingSpec{}, func(f *fixture) {
+		secret := f.secret("token")
+		secret.Data = map[string][]byte{"client-id": []byte("my-client"), "client-secret": []byte("right")}
+		f.must(f.client.Update(f.Context(), secret))
+
+		message := f.createWith(func(ctx context.Context, s *external.Session) error {
+			f.must(useClientCredentials(s))
+			return s.Do(ctx, http.MethodPost, "/things", "my-client", nil)
+		}, "Refused")
+
+		f.wantWrites("POST /login", "POST /things")
+		expect.Contains(f, "message", message, `400: [redacted] cannot create "[redacted]"`)
+	})
+}
+
 func TestConcurrentRequestsLogInOnce(t *testing.T) {
 	service := &oauthService{}
 	inBubble(t, service, ThingSpec{}, func(f *fixture) {
