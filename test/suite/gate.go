@@ -30,6 +30,8 @@ var gate = []group{
 		name:     "The command's changes to users' files and stored objects",
 		dir:      "cmd/wherry",
 		packages: []string{".", "./internal/migrate", "./internal/storage"},
+		// This script guards no data, and go fix analyses all of a project's dependencies.
+		flags: []string{"-skip=^TestScript$/^new_go_fix$"},
 	},
 	{
 		name:     "CRDs and bindings in users' clusters",

@@ -47,7 +47,7 @@ var (
 
 	// gateMode is what the presubmit script .ci/run adds to shortMode.
 	gateMode = mode{
-		target: "test-gate", groups: gate, timeout: "20m",
+		target: "test-gate", groups: gate, timeout: "40m",
 
 		runs: allGroups,
 		race: markedForRace,
