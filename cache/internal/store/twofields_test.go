@@ -82,6 +82,17 @@ func TestListFetchesNoNeedlessBucket(t *testing.T) {
 	}
 }
 
+// Labels are checked before fields, so a candidate that they reject is never decoded, and cannot
+// justify fetching another bucket.
+func TestCandidatesThatLabelsRejectJustifyNoBucket(t *testing.T) {
+	f := newTwoFieldsFixture(t, 60, 100)
+
+	found := must(f.listKeys(selectors{labels: "role=db", fields: "first=true,second=true"}))
+
+	expect.Equal(t, "objects found", len(found), 0)
+	expect.Equal(t, "fetched objects", f.indexer.fetched, 60)
+}
+
 // The buckets are fetched one after the other, but the result must still show a single moment.
 func TestUpdateBetweenTwoBucketsChangesNoResult(t *testing.T) {
 	for fields, want := range map[string][]string{"first=true,second=true": {"a/0"}, "first=true,second!=true": {"a/1"}} {
