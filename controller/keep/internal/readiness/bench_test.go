@@ -42,7 +42,7 @@ func BenchmarkArgoCDExamples(b *testing.B) {
 		if !isReady {
 			needRule.Insert(kind)
 		}
-		if CheckStage(e.object) != nil {
+		if _, err := CheckStage(e.object); err != nil {
 			holdStage.Insert(kind)
 		}
 	}

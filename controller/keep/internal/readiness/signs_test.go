@@ -25,7 +25,10 @@ var hasNoSign = notReady("its status does not say whether it is ready; " +
 	"if it never does, the operator must pass it with keep.ReadyWhen or keep.NoStatus")
 
 // holdsBackAStage reports whether ApplyStages would wait for obj.
-func holdsBackAStage(obj client.Object) bool { return keepreadiness.CheckStage(obj) != nil }
+func holdsBackAStage(obj client.Object) bool {
+	_, err := keepreadiness.CheckStage(obj)
+	return err != nil
+}
 
 func TestGoodSignsAreReady(t *testing.T) {
 	for _, status := range []string{
@@ -94,6 +97,9 @@ func TestUnfinishedChildHoldsBackAStageDespiteAGoodSign(t *testing.T) {
 		conditionsYAML("Succeeded=Unknown", "PodsReady=True"),
 		conditionsYAML("MigrationComplete=False", "DatabaseAvailable=True"),
 		conditionsYAML("AllReplicasReady=False", "ConfigValid=True", "Synced=True"),
+		conditionsYAML("DatabaseReady=False", "StorageReady=True"),
+		conditionsYAML("ClusterAvailable=False", "SecretReady=True"),
+		conditionsYAML("ClusterAvailable=False", "MetricsAvailable=True"),
 		conditionsYAML("AllReplicasReady=False", "ClusterAvailable=True"+oldGeneration),
 	} {
 		expect.Equal(t, status+" holds back a stage", holdsBackAStage(customResourceWithStatus(t, status)), true)

@@ -6,8 +6,13 @@ package readiness_test
 import (
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/keep/internal/keeptest"
+	keepreadiness "github.com/wherry-dev/wherry/controller/keep/internal/readiness"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -15,7 +20,8 @@ import (
 // kind, with one of these effects on the child's owner.
 const (
 	ownerIsReady = "the owner is ready"
-	ownerWorksOn = "the owner is not ready, but applies its later stages"
+	ownerWorksOn = "the owner is not ready, and applies its later stages, but does not prune"
+	ownerPrunes  = "the owner is not ready, but applies its later stages and prunes"
 	ownerWaits   = "the owner is not ready, and its later stages wait"
 )
 
@@ -28,13 +34,15 @@ const (
 )
 
 func effectOnOwner(child client.Object) string {
-	switch {
+	switch isDegraded, err := keepreadiness.CheckStage(child); {
 	case keep.Ready(child) == nil:
 		return ownerIsReady
-	case holdsBackAStage(child):
+	case err != nil:
 		return ownerWaits
+	case isDegraded:
+		return ownerWorksOn
 	}
-	return ownerWorksOn
+	return ownerPrunes
 }
 
 func checkEffects(t *testing.T, kind, spec string, effectByStatus map[string]string) {
@@ -57,8 +65,8 @@ func TestRolloutHoldsBackPruningUntilItIsPromoted(t *testing.T) {
 		"phase: Degraded, " + updating:    ownerWaits,
 		"phase: Paused, " + available:     ownerWaits,
 
-		"phase: Paused, " + promoted:      ownerWorksOn,
-		"phase: Progressing, " + promoted: ownerWorksOn,
+		"phase: Paused, " + promoted:      ownerPrunes,
+		"phase: Progressing, " + promoted: ownerPrunes,
 
 		"phase: Degraded, message: InvalidSpec, " + promoted:     ownerWaits,
 		"phase: Progressing, stableRS: new, currentPodHash: new": ownerWaits, // its first pods are starting
@@ -98,7 +106,7 @@ func TestHealthOfCrunchysCluster(t *testing.T) {
 		"instances: [{replicas: 2}, {replicas: 1}], " + backups: ownerWaits,
 		backups: ownerWaits,
 	})
-	checkEffects(t, crunchyKind, threeInstances+", shutdown: true", map[string]string{backups: ownerWorksOn})
+	checkEffects(t, crunchyKind, threeInstances+", shutdown: true", map[string]string{backups: ownerPrunes})
 }
 
 func TestHealthOfZalandosCluster(t *testing.T) {
@@ -116,7 +124,7 @@ func TestHealthOfZalandosCluster(t *testing.T) {
 func TestHealthOfCloudNativePGsDatabase(t *testing.T) {
 	checkEffects(t, cnpgDatabaseKind, "", map[string]string{
 		"applied: true, observedGeneration: 2":   ownerIsReady,
-		"message: the cluster is only a replica": ownerWorksOn,
+		"message: the cluster is only a replica": ownerPrunes,
 		"applied: false":                         ownerWaits,
 		"applied: true, observedGeneration: 1":   ownerWaits,
 		"":                                       ownerWaits,
@@ -191,4 +199,41 @@ func TestChildThatCallsItselfNotReadyHoldsBackAStage(t *testing.T) {
 		conditionsYAML("ready=False", "StorageReady=True"):           ownerWaits,
 		"healthy: false, " + conditionsYAML("ClusterAvailable=True"): ownerWorksOn,
 	})
+}
+
+// The old pods of a degraded child still need their ConfigMap, because its rollout may be under way or
+// rejected. The later stages must be repaired all the same.
+func TestDegradedChildHoldsBackPruning(t *testing.T) {
+	for _, conditionType := range []string{"AllReplicasReady", "ConfigValid"} {
+		t.Run(conditionType, func(t *testing.T) {
+			f := keeptest.NewFixture(t)
+			f.Scheme().AddKnownTypes(keeptest.SiteKind.GroupVersion(), &keeptest.SiteList{})
+			set := keeptest.NewSet("site", &corev1.ConfigMapList{}, &keeptest.SiteList{})
+			apply := func(version string, health metav1.ConditionStatus) error {
+				f.MutateResponse = func(obj client.Object) {
+					if child, isSite := obj.(*keeptest.Site); isSite && child.Name == "db" {
+						child.Status.ObservedGeneration = child.Generation
+						child.Status.Conditions = []metav1.Condition{{Type: "ClusterAvailable", Status: "True"}, {Type: conditionType, Status: health}}
+					}
+				}
+				first := []client.Object{keeptest.ConfigMap("config-" + version), keeptest.SiteNamed("db")}
+				return set.ApplyStages(f.Context, f, f.Site, first, []client.Object{keeptest.ConfigMap("later-" + version)})
+			}
+			keeptest.Must(t, apply("1", metav1.ConditionTrue))
+
+			keeptest.WantError(t, apply("2", metav1.ConditionFalse), conditionType+"=False")
+			f.WantConfigMaps("config-1", "config-2", "later-1", "later-2")
+
+			keeptest.Must(t, apply("2", metav1.ConditionTrue))
+			f.WantConfigMaps("config-2", "later-2")
+		})
+	}
+}
+
+// The owner is woken only by the child that it reports, so that must be the one that holds back pruning.
+func TestDegradedChildIsReportedBeforeOneThatHoldsBackNothing(t *testing.T) {
+	withoutSign := customResourceWithStatus(t, "observedGeneration: 2")
+	degraded := customResourceWithStatus(t, conditionsYAML("AllReplicasReady=False", "ClusterAvailable=True"))
+
+	expect.Contains(t, "error", keep.Ready(withoutSign, degraded).Error(), "AllReplicasReady=False")
 }
