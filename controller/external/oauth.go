@@ -4,6 +4,7 @@
 package external
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -26,6 +27,10 @@ import (
 // to a shared token, the request is sent once more with a new one. A refused login makes the object
 // Stalled, and is not repeated for 30 seconds.
 func (s *Session) UseOAuth(config *clientcredentials.Config) {
+	if s.transport == nil {
+		s.addTransport()
+	}
+
 	s.Redact(config.ClientSecret)
 	login := &oauthLogin{transport: s.transport, url: s.URL, config: &clientcredentials.Config{
 		ClientID: config.ClientID, ClientSecret: config.ClientSecret, TokenURL: config.TokenURL, AuthStyle: config.AuthStyle,
@@ -33,6 +38,17 @@ func (s *Session) UseOAuth(config *clientcredentials.Config) {
 	}}
 	login.grant = s.transport.options.grantFor(login.config)
 	s.transport.authorize = login.send
+}
+
+// addTransport completes a Session that a test of Connect has built by hand.
+func (s *Session) addTransport() {
+	own := *cmp.Or(s.HTTP, http.DefaultClient)
+	options := &Options{Transport: own.Transport}
+	_ = options.complete() // it rejects only negative values
+
+	s.transport = &transport{options: options, hidden: &s.hidden}
+	own.Transport = s.transport
+	s.HTTP = &own
 }
 
 // refusalMemory is how long a refused login is not repeated, because providers lock accounts.

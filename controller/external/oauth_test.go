@@ -89,6 +89,17 @@ func TestOAuthExample(t *testing.T) {
 	})
 }
 
+// A unit test of Connect has no reconciler, so it builds the Session itself.
+func TestOAuthWorksOnASessionThatATestHasBuilt(t *testing.T) {
+	inBubble(t, &oauthService{}, ThingSpec{}, func(f *fixture) {
+		session := &external.Session{URL: "https://provider.test", HTTP: &http.Client{Transport: f}}
+		session.UseOAuth(oauthConfig("right"))
+
+		expect.Contains(f, "error", post(f.Context(), session).Error(), "access-token-1 cannot create")
+		f.wantWrites("POST /login", "POST /things")
+	})
+}
+
 func TestConcurrentRequestsLogInOnce(t *testing.T) {
 	service := &oauthService{}
 	inBubble(t, service, ThingSpec{}, func(f *fixture) {
