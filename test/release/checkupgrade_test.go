@@ -165,7 +165,7 @@ func TestCheckUpgradeOfMigratedProject(t *testing.T) {
 
 		output := project.mustFail(t, "v1.3.0")
 
-		contains(t, output, "cannot start the release v1.3.0", "go list", "missing")
+		contains(t, output, "update the requirements of the release v1.3.0", "missing/go.mod")
 		containsNone(t, output, "no main package")
 	})
 }
