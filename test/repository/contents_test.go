@@ -40,10 +40,14 @@ func TestContentsListEachPageOnce(t *testing.T) {
 
 // The manual has no sidebar, so a reader who lands on a guide needs a link to the others.
 func TestGuidesLinkBackToTheContents(t *testing.T) {
-	const want = "[All guides](README.md)"
 	for _, page := range pages(t) {
-		if filepath.Dir(page) != "docs" || filepath.Base(page) == "README.md" {
+		if filepath.Base(page) == "README.md" {
 			continue
+		}
+
+		want := "[All guides](README.md)"
+		if filepath.Dir(page) != "docs" {
+			want = "[All guides](../README.md)"
 		}
 
 		_, belowTitle, _ := strings.Cut(readText(t, page), "\n\n")

@@ -12,10 +12,10 @@ import (
 var (
 	// mention matches the path of a page of the manual, alone or at the end of a URL, with its
 	// anchor.
-	mention = regexp.MustCompile(`((?:docs|compat|test/apiserver)/[A-Za-z0-9_-]+\.md)(#[a-z0-9_-]+)?`)
+	mention = regexp.MustCompile(`((?:docs|docs/patterns|compat|test/apiserver)/[A-Za-z0-9_-]+\.md)(#[a-z0-9_-]+)?`)
 	// mentionByTitle captures the heading and the page in a text such as
 	// `see "In a cluster" in Wherry's docs/debugging.md`.
-	mentionByTitle = regexp.MustCompile(`"([A-Z][^"\n]+)" in (?:Wherry's )?` + "`?" + `((?:docs|compat)/[A-Za-z0-9_-]+\.md)`)
+	mentionByTitle = regexp.MustCompile(`"([A-Z][^"\n]+)" in (?:Wherry's )?` + "`?" + `((?:docs|docs/patterns|compat)/[A-Za-z0-9_-]+\.md)`)
 	// userFacingExts are the extensions of the files with messages, Go documentation, templates,
 	// alerts and the dashboard.
 	userFacingExts = []string{".go", ".txtar", ".tpl", ".yaml", ".json"}

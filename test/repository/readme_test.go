@@ -21,7 +21,11 @@ func pages(t *testing.T) []string {
 	if err != nil || len(docs) == 0 {
 		t.Fatalf("found no page in docs: %v", err)
 	}
-	return append(docs, "README.md", "examples/replicaset/README.md")
+	patterns, err := filepath.Glob("docs/patterns/*.md")
+	if err != nil || len(patterns) == 0 {
+		t.Fatalf("found no page in docs/patterns: %v", err)
+	}
+	return append(append(docs, patterns...), "README.md", "examples/replicaset/README.md")
 }
 
 // snippets returns the Go blocks of a page.

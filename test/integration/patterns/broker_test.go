@@ -32,7 +32,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestBroker checks what docs/members.md says. TestMain turns the gate MaxUnavailableStatefulSet off.
+// TestBroker checks what docs/patterns/members.md says. TestMain turns the gate MaxUnavailableStatefulSet off.
 func TestBroker(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T){

@@ -24,7 +24,7 @@ import (
 // change.
 const copyLabel = "patterns.example.com/shared"
 
-// copierFixture is an operator that follows docs/many-secrets.md. It copies Secrets from one
+// copierFixture is an operator that follows docs/patterns/many-secrets.md. It copies Secrets from one
 // namespace to a second, and generates a password for an owner in the first.
 type copierFixture struct {
 	*testing.T

@@ -81,7 +81,7 @@ func newRemoteFixture(t *testing.T, spoke client.Client, proxy *spokeProxy) *rem
 	ns := createNamespace(t)
 	for _, obj := range []client.Object{
 		&corev1.Namespace{ObjectMeta: objectMeta("", ns)},
-		&rbacv1.Role{ObjectMeta: objectMeta(ns, "hub"), Rules: []rbacv1.PolicyRule{ // as in docs/other-clusters.md
+		&rbacv1.Role{ObjectMeta: objectMeta(ns, "hub"), Rules: []rbacv1.PolicyRule{ // as in docs/patterns/other-clusters.md
 			{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "create", "patch", "delete"}},
 			{APIGroups: []string{""}, Resources: []string{"configmaps/finalizers"}, Verbs: []string{"update"}},
 			{

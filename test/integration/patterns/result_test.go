@@ -39,7 +39,7 @@ func (in *newerRestart) DeepCopyObject() runtime.Object {
 	return &out
 }
 
-// docs/workflows.md advises to return after an action, and to let keep.Status store its result.
+// docs/patterns/workflows.md advises to return after an action, and to let keep.Status store its result.
 // With an outdated CRD, keep.Status still stores the known fields. keep.SaveStatus fails and stores
 // nothing, so the action would run again.
 func TestResultOfAnActionIsLeftToStatus(t *testing.T) {

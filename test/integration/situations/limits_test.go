@@ -42,7 +42,7 @@ func tracingKeepsEdits(f *fixture) {
 	f.must(f.checkField("ConfigMap", "welcome", "data/text", "edited"))
 }
 
-// docs/node-agents.md: an agent does not notice an edit of its entry, and writes the entry again
+// docs/patterns/node-agents.md: an agent does not notice an edit of its entry, and writes the entry again
 // when a traced pod changes.
 func agentRepairsItsEntryLater(f *fixture) {
 	// A pod that is still starting would cause further reconciles.

@@ -54,7 +54,7 @@ var scheduleRow = row{
 		return r.SetupWithManager(mgr)
 	},
 
-	objectFromPage: "docs/scheduled-work.md",
+	objectFromPage: "docs/patterns/scheduled-work.md",
 	children:       []child{{kind: "Job", prefix: "$name-", staysUnowned: true}},
 	checkWorks: func(f *fixture, name string) error {
 		midnight := f.clock.Now().UTC().Truncate(day).Format(time.RFC3339)
@@ -78,7 +78,7 @@ var rotationRow = row{
 		return r.SetupWithManager(mgr)
 	},
 
-	objectFromPage: "docs/rotation.md",
+	objectFromPage: "docs/patterns/rotation.md",
 	children:       []child{{kind: "Secret", prefix: "$name"}},
 	checkWorks: func(f *fixture, name string) error {
 		const length = 26 // of rand.Text
@@ -132,7 +132,7 @@ var agentRow = row{
 	options: func(_ *fixture, options *ctrl.Options) { patterns.CacheOneNode(options, "node-1") },
 
 	prerequisites:    []string{`{kind: Pod, metadata: {name: web, labels: {app: web}}, spec: ` + podSpec + `}`},
-	objectFromPage:   "docs/node-agents.md",
+	objectFromPage:   "docs/patterns/node-agents.md",
 	noReadyCondition: true,
 	checkWorks: func(f *fixture, name string) error {
 		nodes := fieldText(f.mustRead(f.validObject(name)), "status", "nodes")
@@ -226,7 +226,7 @@ var remoteRow = row{
 	},
 
 	prerequisites:  []string{`{kind: Secret, metadata: {name: spoke}, stringData: {kubeconfig: $kubeconfig}}`},
-	objectFromPage: "docs/other-clusters.md",
+	objectFromPage: "docs/patterns/other-clusters.md",
 	children: []child{
 		// remote.go says what happens if somebody removes the anchor's label.
 		{kind: "ConfigMap", prefix: "$name-anchor", keepsEdits: true},
@@ -251,7 +251,7 @@ var insideRow = row{
 	},
 
 	prerequisites:  []string{`{kind: Instance, metadata: {name: db}, spec: {image: example.com/db}}`},
-	objectFromPage: "docs/inside.md",
+	objectFromPage: "docs/patterns/inside.md",
 	children: []child{
 		{kind: "Secret", prefix: "$name-account"},
 
@@ -278,7 +278,7 @@ var membersRow = row{
 		return r.SetupWithManager(mgr)
 	},
 
-	objectFromPage: "docs/members.md",
+	objectFromPage: "docs/patterns/members.md",
 	children: []child{
 		{kind: "Secret", prefix: "$name-password", isRetained: true, keepsEdits: true},
 		{kind: "PersistentVolumeClaim", prefix: "data-$name", isRetained: true, keepsEdits: true},
