@@ -3,13 +3,13 @@
 
 package main
 
-// captions describes what each table in docs/figures.md measures, keyed by table name. Captions
-// quote no results, so that they remain true after the next run.
+// captions describes what each table measures, keyed by table name. Captions quote no results, so
+// that they remain true after the next run, and have no links, because pages in two folders show them.
 var captions = map[string]string{
 	"operator": "Each of 1,500 custom resources owns a Deployment, a Service and a ConfigMap, reads a Secret, " +
-		"and counts its two pods. A row names [the operator's code and the phase of its run](#terms-in-the-tables).",
+		"and counts its two pods. A row names the operator's code and the phase of its run.",
 
-	"cache": "The memory and the CPU time for each object, in each [way to store it](memory.md). " +
+	"cache": "The memory and the CPU time for each object, in each way to store it. " +
 		"`Get` reads all objects in turn, so packed ones must be decoded.",
 
 	"service": "A program that caches 3,000 pods, without a manager.",
@@ -18,11 +18,11 @@ var captions = map[string]string{
 		"A repeated `Get` reads the same object each time, so that object stays decoded.",
 
 	"hard cases": "The cost of one call or event in programs that are unlike the operator above, and the heap while they are busy. " +
-		"*Not packed* is the same program with the kind [stored decoded](memory.md).",
+		"*Not packed* is the same program with the kind stored decoded.",
 
 	"garbage collector": "Go collects garbage more often on a small heap. " +
 		"With `GOGC=400`, Wherry gives up some of the saved memory for CPU time. controller-runtime has Go's default in all rows. " +
-		"The pod event of *Busy cache* is measured again here, in turns with `GOGC=400`, so its time differs between the tables.",
+		"Each case is measured in turns with `GOGC=400`, so compare these rows only with each other, and not with *Cache* or *Busy cache*.",
 
 	"few resources": "The operator of the first table, at a restart in a small cluster.",
 
@@ -44,7 +44,7 @@ var captions = map[string]string{
 }
 
 const bundleCaption = "An operator with many large children copies one ConfigMap into each namespace, and then updates all copies. " +
-	"Wherry runs [`children.Apply`](children.md#children-in-other-namespaces), and controller-runtime hand-written code. " +
+	"Wherry runs `children.Apply`, and controller-runtime hand-written code. " +
 	"Both have a new project's `GOMEMLIMIT` of 128 MB, and run once."
 
 // rowCaptions introduces rows whose columns differ from the rest of their table, keyed by row name.

@@ -41,7 +41,8 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	var to report
 	flags.StringVar(&to.json, "json", "", "write all results to this JSON `FILE`")
-	flags.StringVar(&to.table, "table", "", "write tables of the results to this `PAGE`, between its two marked lines")
+	flags.StringVar(&to.table, "table", "", "write tables of the main results to this `PAGE`, between its two marked lines")
+	flags.StringVar(&to.all, "all", "", "write tables of all results to this `PAGE`, between its two marked lines")
 	flags.StringVar(&to.readme, "readme", "", "write a table of the most important results to this `PAGE`, between its two marked lines")
 	flags.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
 	from := flags.String("from", "", "measure nothing; take the results from this JSON `FILE`")

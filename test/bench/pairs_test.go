@@ -65,8 +65,10 @@ func TestPagesShowRangeCostAndSetup(t *testing.T) {
 	ours := cpuSamples(15, 18, 11, 16, 14)   // the median is 15
 	theirs := cpuSamples(12, 12, 10, 13, 11) // the median is 12
 	creation := compare("new project: create", ours, theirs)[0]
+	creation.Row = projectsRow
 	creation.Setup = describeSetup("go1.27.1", 2, cpuinfo)
 	restart := compare("new project: restart", cpuSamples(3), cpuSamples(3.6))[0]
+	restart.Row = projectsRow
 	restart.Setup = describeSetup("go1.26.0", 4, "")
 
 	// withHighlights adds the other results that the README needs.

@@ -42,39 +42,46 @@ func TestTable(t *testing.T) {
 |---|--:|--:|
 | node | 1.25 / 12.5 = **0.10** | 100 / 200 = **0.50** |
 `
-	singleRun := result{Row: applyRow, Name: "Apply: churn", Unit: probe.Requests, Ours: 1, Theirs: 1, Ratio: 1}
-	if got := table(append(slices.Clone(sampleResults), singleRun)); got != want {
+	if got := allTables(sampleResults); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
-// A table with many columns leads with ratios, and loses none of the figures behind them.
-func TestWideTableFoldsItsFigures(t *testing.T) {
+// The manual shows a table with many columns as ratios, and leaves the figures behind them, and the
+// other rows, to the page of all results.
+func TestManualShowsOnlyTheMainRatios(t *testing.T) {
 	spread := pairs{Count: 5, Lowest: 0.6, Highest: 0.91}
 	results := []result{
-		{Name: "restart", Unit: probe.Heap, Ours: 30, Theirs: 90, Ratio: 0.333},
-		{Name: "restart", Unit: probe.CPU, Ours: 3, Theirs: 4, Ratio: 0.75, Pairs: spread},
-		{Name: "restart", Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
+		{Row: projectsRow, Name: "restart", Unit: probe.Heap, Ours: 30, Theirs: 90, Ratio: 0.333},
+		{Row: projectsRow, Name: "restart", Unit: probe.CPU, Ours: 3, Theirs: 4, Ratio: 0.75, Pairs: spread},
+		{Row: projectsRow, Name: "restart", Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
+		{Row: "admission", Name: "review", Unit: probe.Call, Ours: 1, Theirs: 2, Ratio: 0.5},
 	}
-	const want = `
+	operator := "\n### Operator\n\n" + captions["operator"] + "\n"
+	wantMain := operator + `
 | | live heap | CPU | requests |
 |---|--:|--:|--:|
 | restart | **0.33** | **0.75** (0.60 to 0.91 in 5 pairs) | 1508/8 |
-
-<details>
-<summary>The figures behind these ratios</summary>
-
+`
+	wantAll := operator + `
 | | live heap, MB | CPU, s | requests |
 |---|--:|--:|--:|
-| restart | 30 / 90 | 3 / 4 | 1508 / 8 |
+| restart | 30 / 90 = **0.33** | 3 / 4 = **0.75** (0.60 to 0.91 in 5 pairs) | 1508 / 8 = **188.50** |
 
-</details>
+### Admission
+
+` + captions["admission"] + `
+
+| | CPU, µs |
+|---|--:|
+| review | 1 / 2 = **0.50** |
 `
 
-	got := table(results)
-
-	if got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+	if got := mainTables(results); got != wantMain {
+		t.Errorf("the main tables are\n%s\nwant\n%s", got, wantMain)
+	}
+	if got := allTables(results); got != wantAll {
+		t.Errorf("all tables are\n%s\nwant\n%s", got, wantAll)
 	}
 }
 
@@ -102,7 +109,7 @@ func TestRowWithOtherColumnsStandsApart(t *testing.T) {
 | copies | 150 / 100 = **1.50** |
 `
 
-	got := table(results)
+	got := mainTables(results)
 
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -123,7 +130,7 @@ func TestTableShowsChurn(t *testing.T) {
 	const want = "| new project: churn (single run) | 20 / 10 = **2.00** |"
 	churn := result{Row: "operator: projects", Name: "new project: churn", Unit: probe.Requests, Ours: 20, Theirs: 10, Ratio: 2}
 
-	got := table([]result{churn})
+	got := mainTables([]result{churn})
 
 	if !strings.Contains(got, want) {
 		t.Errorf("got\n%s\nwant the line\n%s", got, want)
@@ -187,7 +194,8 @@ If the new project caches Secrets, its restart takes 9 requests and 12.5 s (2.00
 func TestReport(t *testing.T) {
 	dir := t.TempDir()
 	to := report{json: filepath.Join(dir, "r.json"), chart: filepath.Join(dir, "r.svg"), table: filepath.Join(dir, "figures.md"), readme: filepath.Join(dir, "README.md")}
-	for _, page := range []string{to.table, to.readme} {
+	to.all = filepath.Join(dir, "RESULTS.md")
+	for _, page := range []string{to.table, to.all, to.readme} {
 		if err := os.WriteFile(page, []byte("before\n"+tableBegin+"old\n"+tableEnd+"after\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -209,7 +217,7 @@ func TestReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for page, table := range map[string]string{to.table: table(results), to.readme: summary(shown)} {
+	for page, table := range map[string]string{to.table: mainTables(results), to.all: allTables(results), to.readme: summary(shown)} {
 		got, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -241,9 +249,10 @@ func TestPagesShowTheResults(t *testing.T) {
 		t.Fatal(err)
 	}
 	for page, part := range map[string]string{
-		"docs/bench.svg":  chart(shown),
-		"docs/figures.md": tableBegin + table(results) + tableEnd,
-		"README.md":       tableBegin + summary(shown) + tableEnd,
+		"docs/bench.svg":        chart(shown),
+		"docs/figures.md":       tableBegin + mainTables(results) + tableEnd,
+		"test/bench/RESULTS.md": tableBegin + allTables(results) + tableEnd,
+		"README.md":             tableBegin + summary(shown) + tableEnd,
 	} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		if err != nil {
