@@ -28,7 +28,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The names of a project "backup" after "wherry add namespaces", as docs/troubleshooting.md has them.
+// The names of a project "backup" after "wherry add namespaces", as docs/operating.md has them.
 const (
 	managerRoleName = "backup-manager-role"
 	managerName     = "backup-controller-manager" // of the Deployment and the service account
@@ -133,9 +133,9 @@ func (f *namespacedInstall) awaitForbidden() {
 	})
 }
 
-// runFromTroubleshooting runs the shell block of docs/troubleshooting.md that contains text, with
+// runFromManual runs the shell block of docs/operating.md that contains text, with
 // the fixture's names in place of the page's.
-func (f *namespacedInstall) runFromTroubleshooting(text string) {
+func (f *namespacedInstall) runFromManual(text string) {
 	f.Helper()
 	names := strings.NewReplacer(
 		"team-a", f.site.Namespace,
@@ -143,7 +143,7 @@ func (f *namespacedInstall) runFromTroubleshooting(text string) {
 		"backup-system", f.system,
 		"backup-cleanup", f.system+"-cleanup",
 	)
-	script := names.Replace(f.troubleshootingBlock(text))
+	script := names.Replace(f.shellBlock(text))
 	kubeconfig := filepath.Join(f.TempDir(), "kubeconfig")
 	harness.Must(f, os.WriteFile(kubeconfig, env.KubeConfig, 0o600))
 
@@ -158,9 +158,9 @@ func (f *namespacedInstall) runFromTroubleshooting(text string) {
 	}
 }
 
-func (f *namespacedInstall) troubleshootingBlock(text string) string {
+func (f *namespacedInstall) shellBlock(text string) string {
 	f.Helper()
-	page, err := os.ReadFile("../../../docs/troubleshooting.md")
+	page, err := os.ReadFile("../../../docs/operating.md")
 	harness.Must(f, err)
 
 	for _, section := range strings.Split(string(page), "```sh\n")[1:] {
@@ -168,7 +168,7 @@ func (f *namespacedInstall) troubleshootingBlock(text string) string {
 			return block
 		}
 	}
-	f.Fatalf("docs/troubleshooting.md has no shell block with %q", text)
+	f.Fatalf("docs/operating.md has no shell block with %q", text)
 	return ""
 }
 
@@ -196,7 +196,7 @@ func TestGuideNamespaceIsDeletedAfterItsObjects(t *testing.T) {
 }
 
 // If a namespace has lost the operator's Role before the finalizers were removed, the commands of
-// docs/troubleshooting.md let the cleanup run, and leave no additional permission behind.
+// docs/operating.md let the cleanup run, and leave no additional permission behind.
 func TestGuideStuckNamespaceIsCleanedUp(t *testing.T) {
 	t.Parallel()
 	for name, optionsOf := range map[string]func(*namespacedInstall) ctrl.Options{
@@ -220,9 +220,9 @@ func TestGuideStuckNamespaceIsCleanedUp(t *testing.T) {
 			f.require(apierrors.HasStatusCause(bindErr, corev1.NamespaceTerminatingCause), "the namespace rejects a new RoleBinding")
 			f.require(f.service.hasQueueOf(f.site), "the cleanup has not run")
 
-			f.runFromTroubleshooting("kubectl create clusterrolebinding")
+			f.runFromManual("kubectl create clusterrolebinding")
 			f.start(options) // in a real cluster, the last command has restarted the operator
-			f.runFromTroubleshooting("kubectl wait --for=delete namespace")
+			f.runFromManual("kubectl wait --for=delete namespace")
 
 			f.requireAbsent(team)
 			expect.Equal(t, "the queue exists", f.service.hasQueueOf(f.site), false)
