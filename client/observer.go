@@ -55,6 +55,8 @@ type Write struct {
 	UID types.UID
 	// DryRun is set if the server will not store the write.
 	DryRun bool
+	// EmptyPatch is set for a patch that names no field, which changes the object only if admission does.
+	EmptyPatch bool
 	// DisableReadYourWrites is set if the call has the option DisableReadYourWritesConsistency.
 	DisableReadYourWrites bool
 	// List is what a DeleteAllOf selects, and nil for other verbs. It must not be changed.

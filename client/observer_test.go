@@ -63,6 +63,10 @@ func TestObserverGetsTheWholeWrite(t *testing.T) {
 			call: func() error { return sub.Update(ctx, unstructuredOf(t, obj), WithSubResourceBody(obj)) },
 			want: Write{Verb: VerbUpdate, Name: "p", UID: obj.UID, SubResource: "sub", Form: apiutil.Typed},
 		},
+		"empty Patch": {
+			call: func() error { return c.Patch(ctx, obj, MergeFrom(obj)) },
+			want: Write{Verb: VerbPatch, Name: "p", UID: obj.UID, EmptyPatch: true},
+		},
 		"subresource Patch": {
 			call: func() error { return sub.Patch(ctx, obj, Merge) },
 			want: Write{Verb: VerbPatch, Name: "p", UID: obj.UID, SubResource: "sub"},

@@ -27,7 +27,7 @@ func TestWriteInEveryForm(t *testing.T) {
 		_ = c.Status().Patch(t.Context(), obj, RawPatch("application/merge-patch+json", []byte(`{}`)))
 		kind := corev1.SchemeGroupVersion.WithKind("Pod")
 		want := []Write{{Verb: VerbDelete, Form: apiutil.FormOf(obj), GroupVersionKind: kind, Namespace: "a", Name: "p"},
-			{Verb: VerbPatch, Form: apiutil.FormOf(obj), GroupVersionKind: kind, SubResource: "status", Namespace: "a", Name: "p"}}
+			{Verb: VerbPatch, Form: apiutil.FormOf(obj), GroupVersionKind: kind, SubResource: "status", Namespace: "a", Name: "p", EmptyPatch: true}}
 		if !slices.Equal(o.begun, want) {
 			t.Errorf("%s: %+v", form, o.begun)
 		}
