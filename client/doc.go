@@ -13,7 +13,7 @@
 //
 //  1. the Raw field of an options struct;
 //  2. the client's defaults: field owner and field validation;
-//  3. the options of the call, from left to right. MatchingLabels and HasLabels add to the label
-//     selector. MatchingLabelsSelector, like every other option, replaces what came before it;
+//  3. the options of the call, from left to right. MatchingLabels, MatchingFields and the other
+//     options for selectors add up, whereas every other option replaces what came before it;
 //  4. what a wrapped client enforces: dry run, and the namespace of a namespaced client.
 package client

@@ -92,7 +92,7 @@ type ListOptions struct {
 	SkipUnreadable bool
 }
 
-// ApplyToList copies the fields that are set to other.
+// ApplyToList copies the fields that are set to other, so its selectors replace those of earlier options.
 func (o *ListOptions) ApplyToList(other *ListOptions) {
 	if o.LabelSelector != nil {
 		other.LabelSelector = o.LabelSelector

@@ -67,13 +67,52 @@ func bothFieldSelectors(a, b fields.Selector) fields.Selector {
 		if slices.Contains(ofB, requirement) {
 			continue
 		}
-		term := fields.OneTermEqualSelector(requirement.Field, requirement.Value)
-		if requirement.Operator == selection.NotEquals {
-			term = fields.OneTermNotEqualSelector(requirement.Field, requirement.Value)
-		}
-		b = fields.AndSelectors(b, term)
+		b = fields.AndSelectors(b, fieldTerm(requirement))
 	}
 	return b
+}
+
+// overlayLabelSelector returns later, with what earlier requires of the labels that later does not
+// name. earlier may be nil.
+func overlayLabelSelector(earlier, later labels.Selector) labels.Selector {
+	if earlier == nil {
+		return later
+	}
+	ofEarlier, isSelectable := earlier.Requirements()
+	if !isSelectable {
+		return earlier
+	}
+
+	ofLater, _ := later.Requirements()
+	for _, requirement := range ofEarlier {
+		if !slices.ContainsFunc(ofLater, func(r labels.Requirement) bool { return r.Key() == requirement.Key() }) {
+			later = later.Add(requirement)
+		}
+	}
+	return later
+}
+
+// overlayFieldSelector returns later, with what earlier requires of the fields that later does not
+// name. earlier may be nil.
+func overlayFieldSelector(earlier, later fields.Selector) fields.Selector {
+	if earlier == nil || later.Empty() || selectsNoFields(earlier) || selectsNoFields(later) {
+		return bothFieldSelectors(earlier, later)
+	}
+
+	ofLater := later.Requirements()
+	for _, requirement := range earlier.Requirements() {
+		if !slices.ContainsFunc(ofLater, func(r fields.Requirement) bool { return r.Field == requirement.Field }) {
+			later = fields.AndSelectors(later, fieldTerm(requirement))
+		}
+	}
+	return later
+}
+
+func fieldTerm(requirement fields.Requirement) fields.Selector {
+	if requirement.Operator == selection.NotEquals {
+		return fields.OneTermNotEqualSelector(requirement.Field, requirement.Value)
+	}
+	return fields.OneTermEqualSelector(requirement.Field, requirement.Value)
 }
 
 // selectsNoFields reports whether selector is fields.Nothing().

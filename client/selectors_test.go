@@ -60,3 +60,46 @@ func TestSelectorsOfDeleteAllOfAddUp(t *testing.T) {
 		})
 	}
 }
+
+// The selectors of a List add up too, but a later option overrides a field or label on purpose.
+func TestSelectorsOfListAddUp(t *testing.T) {
+	type options = []ListOption
+	byFields := func(text string) ListOption { return MatchingFieldsSelector{fields.ParseSelectorOrDie(text)} }
+	byLabels := func(text string) ListOption {
+		parsed, err := labels.Parse(text)
+		noError(t, err)
+		return MatchingLabelsSelector{parsed}
+	}
+	named, mine := MatchingFields{"name": "a"}, MatchingLabels{"owner": "me"}
+	inStruct := &ListOptions{FieldSelector: fields.ParseSelectorOrDie("node=n")}
+
+	tests := map[string]struct {
+		options    options
+		wantLabels string
+		wantFields string
+	}{
+		"two fields":              {options{named, MatchingFields{"node": "n"}}, "", "node=n,name=a"},
+		"one field twice":         {options{named, MatchingFields{"name": "b"}}, "", "name=b"},
+		"one of two fields again": {options{byFields("name=a,node=n"), MatchingFields{"name": "b"}}, "", "name=b,node=n"},
+		"field selector first":    {options{byFields("node!=n"), named}, "", "name=a,node!=n"},
+		"field selector last":     {options{named, byFields("node!=n,node!=o")}, "", "node!=n,node!=o,name=a"},
+		"negated field":           {options{named, byFields("name!=b")}, "", "name!=b"},
+		"empty options":           {options{named, mine, MatchingFields{}, byFields(""), byLabels("")}, "owner=me", "name=a"},
+		"options struct first":    {options{inStruct, named}, "", "name=a,node=n"},
+		"options struct last":     {options{named, inStruct}, "", "node=n"},
+		"no fields, first":        {options{MatchingFieldsSelector{}, named}, nothingSelector, ""},
+		"no fields, last":         {options{named, MatchingFieldsSelector{}}, nothingSelector, ""},
+		"label selector last":     {options{mine, byLabels("old")}, "old,owner=me", ""},
+		"one label twice":         {options{mine, byLabels("owner=you")}, "owner=you", ""},
+		"no labels, first":        {options{MatchingLabelsSelector{}, byLabels("old")}, nothingSelector, ""},
+		"no labels, last":         {options{mine, MatchingLabelsSelector{}}, nothingSelector, ""},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			sent := new(ListOptions).ApplyOptions(tc.options).AsListOptions()
+
+			expect.Equal(t, "label selector", sent.LabelSelector, tc.wantLabels)
+			expect.Equal(t, "field selector", sent.FieldSelector, tc.wantFields)
+		})
+	}
+}
