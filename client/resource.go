@@ -111,7 +111,7 @@ func (r *resourceCache) add(kind schema.GroupVersionKind, mapping *meta.RESTMapp
 	}
 	config := rest.CopyConfig(r.config)
 	config.GroupVersion = new(kind.GroupVersion())
-	dropfields.Disable(config) // package keep needs managedFields from live reads to spare the fields of others
+	dropfields.Disable(config) // a live read must show in managedFields who owns each field
 	var err error
 	if found.client, err = rest.RESTClientForConfigAndClient(config, r.httpClient); err != nil {
 		return nil, fmt.Errorf("create the REST client of %s: %w", kind, err)
