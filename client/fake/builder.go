@@ -101,6 +101,8 @@ func (f *ClientBuilder) WithObjectTracker(ot testing.ObjectTracker) *ClientBuild
 
 // WithIndex adds an index on a field, so that MatchingFields can select by it. obj determines the kind of the
 // index, and the type of the objects passed to extractValue. Build panics if the field already has an index.
+//
+// No cache serves DeleteAllOf, so for a built-in kind it accepts only the fields that the API server supports.
 func (f *ClientBuilder) WithIndex(obj runtime.Object, field string, extractValue client.IndexerFunc) *ClientBuilder {
 	f.indexes = append(f.indexes, index{obj, field, extractValue})
 	return f

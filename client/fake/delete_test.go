@@ -235,9 +235,9 @@ func TestDeleteAllOfSkipsWhatSomebodyElseHasDeleted(t *testing.T) {
 		}
 		return []string{"value"}
 	}
-	must(t, AddIndex(c, &corev1.ConfigMap{}, "field", deleteFirst))
+	must(t, AddIndex(c, &corev1.ConfigMap{}, "metadata.name", deleteFirst))
 
-	must(t, c.DeleteAllOf(ctx, &corev1.ConfigMap{}, client.InNamespace("a"), client.MatchingFields{"field": "value"}))
+	must(t, c.DeleteAllOf(ctx, &corev1.ConfigMap{}, client.InNamespace("a"), client.MatchingFields{"metadata.name": "value"}))
 
 	expect.Equal(t, "remaining ConfigMaps", listNames(t, c, configMapKind), "")
 }

@@ -60,3 +60,21 @@ func TestDeleteAllOfClusterScopedKind(t *testing.T) {
 		}
 	}
 }
+
+// The server refuses a field that only an index provides, unless a CRD may declare it as selectable.
+func TestDeleteAllOfByAnIndexedField(t *testing.T) {
+	for kind, wantLeft := range map[string]int{"v1 Secret": 1, customKind: 0} {
+		obj := emptyManifest(kind)
+		c := NewClientBuilder().WithObjects(obj).WithIndex(obj, "owner", func(client.Object) []string { return []string{"me"} }).Build()
+		mine := client.MatchingFields{"owner": "me"}
+
+		err := c.DeleteAllOf(t.Context(), obj, client.InNamespace(obj.GetNamespace()), mine)
+
+		if wantLeft > 0 {
+			failsWith(t, kind, err, metav1.StatusReasonBadRequest)
+		} else {
+			must(t, err)
+		}
+		expect.Equal(t, kind+": objects left", len(mustList(t, c, kind, mine).Items), wantLeft)
+	}
+}
