@@ -26,8 +26,9 @@ func injectProxy(_ context.Context, req admission.Request) admission.Response {
 	if req.Operation == admissionv1.Delete {
 		return admission.Allowed("")
 	}
+	// With a Decoder, the patch keeps the fields that a newer cluster has added to pods.
 	var pod corev1.Pod
-	if err := json.Unmarshal(req.Object.Raw, &pod); err != nil {
+	if err := admission.NewDecoder(nil).Decode(req, &pod); err != nil {
 		return admission.Errored(http.StatusBadRequest, err)
 	}
 	if !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == "proxy" }) {
