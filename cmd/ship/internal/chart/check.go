@@ -79,15 +79,18 @@ func (in *installer) check(ctx context.Context, out io.Writer, dir string) ([]by
 // counterpart in the installer, so that they do not count as differences. Labels that want already
 // has keep their values.
 func adoptStandardLabels(want, got *object) {
-	for _, path := range [][]string{{"metadata", "labels"}, {"spec", "template", "metadata", "labels"}} {
-		labels, _, _ := unstructured.NestedStringMap(got.Object, path...)
-		existing, _, _ := unstructured.NestedStringMap(want.Object, path...)
-		maps.DeleteFunc(labels, func(name, _ string) bool { return !slices.Contains(standardLabels, name) })
-		if len(labels) > 0 {
+	for _, path := range []string{"metadata", "spec.template.metadata"} {
+		wanted, rendered := find(want.Object, path), find(got.Object, path+".labels")
+		if len(wanted) == 0 || len(rendered) == 0 {
+			continue // if only one has labels, compare reports that
+		}
 
+		labels := maps.Clone(rendered[0])
+		maps.DeleteFunc(labels, func(name string, _ any) bool { return !slices.Contains(standardLabels, name) })
+		if len(labels) > 0 {
+			existing, _ := wanted[0]["labels"].(fields)
 			maps.Copy(labels, existing)
-			// If this fails, compare reports the labels as a difference.
-			_ = unstructured.SetNestedStringMap(want.Object, labels, path...)
+			wanted[0]["labels"] = labels
 		}
 	}
 }

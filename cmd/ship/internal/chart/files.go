@@ -38,6 +38,8 @@ type facts struct {
 	DisruptionBudget string   `json:"disruptionBudget"`
 	CRDs             []string `json:"crds"`
 
+	MetricsPortIndex int `json:"metricsPortIndex"` // among the ports of MetricsService
+
 	Webhooks    bool `json:"webhooks"`    // some webhook calls a Service
 	CertManager bool `json:"certManager"` // cert-manager injects a CA into some object
 
@@ -86,13 +88,13 @@ func (in *installer) facts(marks placeholders) facts {
 		Project:          in.project,
 		Deployment:       in.deployment.GetName(),
 		ServiceAccount:   textAt(in.pod, "serviceAccountName"),
-		MetricsService:   in.metricsService(),
 		Webhooks:         len(in.webhooks()) > 0,
 		WhyNotNamespaced: in.whyNotNamespaced(),
 		CertManager:      slices.ContainsFunc(in.objects, hasCertManager),
 		DisruptionBudget: in.disruptionBudget(),
 		Fixed:            in.fixedValues(),
 	}
+	f.MetricsService, f.MetricsPortIndex = in.metricsService()
 
 	for _, crd := range in.ofKind(crdKind) {
 		f.CRDs = append(f.CRDs, crd.GetName())

@@ -136,27 +136,22 @@ func hasCertManager(o *object) bool {
 	return slices.ContainsFunc(caAnnotations, func(key string) bool { return o.GetAnnotations()[key] != "" })
 }
 
-// metricsService returns the name of the Service for the operator's metrics, or "".
-func (in *installer) metricsService() string {
-	for _, o := range in.ofKind("Service") {
-		if strings.HasSuffix(o.GetName(), "metrics-service") {
-			return o.GetName()
-		}
-	}
-	return ""
+// podLabels returns the labels of the operator's pods. As for the API server, null is an empty value.
+func (in *installer) podLabels() labels.Set {
+	set, _, _ := unstructured.NestedNullCoercingStringMap(in.deployment.Object, "spec", "template", "metadata", "labels")
+	return set
 }
 
 // disruptionBudget returns the name of the PodDisruptionBudget that selects the operator's pods, or
 // "" if there is none.
 func (in *installer) disruptionBudget() string {
-	podLabels, _, _ := unstructured.NestedStringMap(in.deployment.Object, "spec", "template", "metadata", "labels")
 	for _, o := range in.ofKind("PodDisruptionBudget") {
 		var budget policyv1.PodDisruptionBudget
 		// Invalid fields are left for the API server to report at installation.
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &budget)
 
 		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-		if err == nil && o.GetNamespace() == in.namespace() && selector.Matches(labels.Set(podLabels)) {
+		if err == nil && o.GetNamespace() == in.namespace() && selector.Matches(in.podLabels()) {
 			return o.GetName()
 		}
 	}

@@ -211,3 +211,43 @@ webhook: {enabled: true}`)
 		wantErrorWith(t, err, want)
 	}
 }
+
+// Kubernetes expands $(NAME) only for an earlier variable, but envOverrides is a map without an order.
+func TestVariablesFollowTheirReferences(t *testing.T) {
+	t.Parallel()
+	chart := newChart(t, operatorYAML(t))
+
+	namesByValues := map[string]string{
+		`envOverrides: {HOST: db, ADDRESS: "$(HOST):5432"}`:                          "LIMIT GOMEMLIMIT HOST ADDRESS",
+		`envOverrides: {A: $(B), B: $(C), C: c}`:                                     "LIMIT GOMEMLIMIT C B A",
+		`envOverrides: {LIMIT: $(SIZE), SIZE: 1}`:                                    "SIZE LIMIT GOMEMLIMIT",
+		`envOverrides: {A: $$(B), B: b, C: $(C)}`:                                    "LIMIT GOMEMLIMIT A B C",
+		`envOverrides: {A: $(B), B: $(A)}`:                                           "LIMIT GOMEMLIMIT B A",
+		`env: [{name: A, value: $(B)}], envOverrides: {B: b}`:                        "LIMIT GOMEMLIMIT B A",
+		`env: [{name: A, value: $(B)}, {name: B, value: b}], envOverrides: {C: "c"}`: "LIMIT GOMEMLIMIT A B C",
+	}
+	for values, want := range namesByValues {
+		var names []string
+		for _, variable := range find(chart.render(t, "manager: {"+values+"}").manager(), "env") {
+			names = append(names, textAt(variable, "name"))
+		}
+		expect.Equal(t, "variables with "+values, strings.Join(names, " "), want)
+	}
+}
+
+// A null label is no reason to refuse the manifests, nor to overlook the pods' other labels.
+func TestNullLabel(t *testing.T) {
+	t.Parallel()
+	const budget = `
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: own, namespace: backup-system, labels: {tier: null}}
+spec: {selector: {matchLabels: {app: backup}}, maxUnavailable: 1}`
+	withNull := edit{from: "metadata: {labels: {app: backup}}", to: "metadata: {labels: {app: backup, tier: null}}"}
+	chart := newChart(t, budget, operatorYAML(t, withNull))
+
+	release := chart.render(t, "{manager: {replicas: 2}, prometheus: {enabled: true}}")
+
+	release.wantFields(t, deployment, "spec.template.metadata.labels", "{app: backup, app.kubernetes.io/instance: any}")
+	release.wantNoObjects(t, "PodDisruptionBudget no/backup")
+}

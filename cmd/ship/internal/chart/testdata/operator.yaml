@@ -29,6 +29,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: backup-metrics-service, namespace: backup-system, labels: {app: backup}}
 spec:
+  selector: {app: backup}
   ports: [{name: https, port: 8443, targetPort: https}]
 ---
 apiVersion: apps/v1

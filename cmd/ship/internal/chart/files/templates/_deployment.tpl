@@ -133,12 +133,42 @@ Other workloads keep their image: that of a Job is immutable, and none of them g
     {{- if hasKey . "value" }}{{ $_ := set $variable "value" (include "PROJECT.text" .value) }}{{ end }}
     {{- $more = append $more $variable }}
   {{- end }}
+  {{- $overridden := list }}
   {{- range $name, $value := .Values.manager.envOverrides }}
     {{- if not (kindIs "invalid" $value) }}
+      {{- $overridden = append $overridden $name }}
       {{- $more = append $more (dict "name" $name "value" (include "PROJECT.text" $value)) }}
     {{- end }}
   {{- end }}
   {{- include "PROJECT.addItems" (list .container "env" "name" $more) }}
+
+  {{- /* envOverrides is a map, so a user cannot put its variables in order. */}}
+  {{- if $overridden }}
+    {{- $order := dict "variables" .container.env "overridden" $overridden "seen" list "sorted" list }}
+    {{- range $i, $_ := .container.env }}{{ include "PROJECT.placeVariable" (list $order $i) }}{{ end }}
+    {{- $_ := set .container "env" $order.sorted }}
+  {{- end }}
+{{- end }}
+
+{{- /*
+(order, index): appends a variable to order.sorted, after those that it refers to with $(NAME).
+A reference to a later variable counts only if one of the two is overridden. Otherwise, someone has chosen that order.
+*/}}
+{{- define "PROJECT.placeVariable" }}
+  {{- $order := first . }}
+  {{- $index := last . }}
+  {{- if not (has $index $order.seen) }}
+    {{- $_ := set $order "seen" (append $order.seen $index) }}
+    {{- $variable := index $order.variables $index }}
+    {{- $unescaped := include "PROJECT.text" $variable.value | replace "$$" " " }}
+    {{- range $i, $other := $order.variables }}
+      {{- $counts := or (lt $i $index) (has $variable.name $order.overridden) (has $other.name $order.overridden) }}
+      {{- if and $counts (contains (printf "$(%v)" $other.name) $unescaped) }}
+        {{- include "PROJECT.placeVariable" (list $order $i) }}
+      {{- end }}
+    {{- end }}
+    {{- $_ = set $order "sorted" (append $order.sorted $variable) }}
+  {{- end }}
 {{- end }}
 
 {{- /* (map, key, value): sets a field. An empty value removes it, but 0 is a value. */}}

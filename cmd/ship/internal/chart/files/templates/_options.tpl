@@ -142,8 +142,11 @@ Helm has not yet created or bound a renamed account at that time, unless the acc
 {{- end }}
 
 {{- define "PROJECT.monitoring" }}
-  {{- if eq (toString (.Values.metrics).enabled) "false" }}
-    {{- $_ := unset .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
+  {{- $key := printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService }}
+  {{- with get .objects $key }}{{/* A Service with further ports stays, because a webhook may need it. */}}
+    {{- if and (eq (toString ($.Values.metrics).enabled) "false") (eq (len .spec.ports) 1) }}
+      {{- $_ := unset $.objects $key }}
+    {{- end }}
   {{- end }}
   {{- include "PROJECT.optional" (list . "ServiceMonitor" .Values.prometheus "PROJECT.defaultServiceMonitor") }}
   {{- include "PROJECT.tokenSecret" . }}
@@ -174,11 +177,14 @@ Helm has not yet created or bound a renamed account at that time, unless the acc
 {{- /* Prints a ServiceMonitor. The operator signs the certificate of its metrics itself, so nobody can verify it. */}}
 {{- define "PROJECT.defaultServiceMonitor" }}
   {{- $service := get .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
-  {{- if or (not $service) (eq (get .flags "metrics-bind-address") "0") }}
+  {{- if or (and .facts.metricsService (not $service)) (eq (get .flags "metrics-bind-address") "0") }}
     {{- fail (print "prometheus.enabled needs the metrics, which are disabled. Leave metrics.enabled true. "
       "If the manifests disable them, add --metrics-bind-address=:8443 to manager.args. With watchNamespaces, pass "
       "--set 'manager.args={--metrics-bind-address=:8443,--metrics-secure=false}', which lets everyone read them.") }}
+  {{- else if not $service }}
+    {{- fail "prometheus.enabled needs a Service that selects the operator's pods at their metrics port, but this chart was made from manifests without one." }}
   {{- end }}
+  {{- $port := index $service.spec.ports (int .facts.metricsPortIndex) }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -188,7 +194,11 @@ metadata:
 spec:
   selector: {matchLabels: {{ toJson $service.metadata.labels }}}
   endpoints:
-  - port: {{ (first $service.spec.ports).name | quote }}
+  {{- if $port.name }}
+  - port: {{ quote $port.name }}
+  {{- else }}
+  - targetPort: {{ $port.targetPort | default $port.port | toJson }}
+  {{- end }}
   {{- if not (include "PROJECT.insecureMetrics" .) }}
     scheme: https
     tlsConfig: {insecureSkipVerify: true}

@@ -1,0 +1,75 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package chart
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// metricsService returns the name of the Service for the operator's metrics, and the index of its
+// port for them. The name is empty if no Service selects the operator's pods at that port.
+func (in *installer) metricsService() (name string, portIndex int) {
+	// The metrics server's own port comes first. If no Service has it, the port named https may be
+	// that of a proxy in front of the server, or one that the chart's values turn on.
+	_, ownPort, _ := net.SplitHostPort(cmp.Or(flagValue(in.container, addressFlag), ":8080"))
+	for _, wanted := range []string{ownPort, in.portNumber(intstr.FromString("https"))} {
+		for _, service := range in.operatorServices() {
+			i := slices.IndexFunc(service.Spec.Ports, func(port corev1.ServicePort) bool {
+				target := cmp.Or(port.TargetPort, intstr.FromInt32(port.Port))
+				return wanted != "" && in.portNumber(target) == wanted && !in.isWebhookPort(service.Name, port.Port)
+			})
+			if i >= 0 {
+				return service.Name, i
+			}
+		}
+	}
+	return "", 0
+}
+
+// operatorServices returns the Services that select the operator's pods.
+func (in *installer) operatorServices() (services []corev1.Service) {
+	for _, o := range in.ofKind("Service") {
+		var service corev1.Service
+		// Invalid fields are left for the API server to report at installation.
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &service)
+
+		selector := labels.SelectorFromValidatedSet(service.Spec.Selector)
+		if o.GetNamespace() == in.namespace() && !selector.Empty() && selector.Matches(in.podLabels()) {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
+// portNumber returns the number of a port of the operator's pod, or "" if no port has that name.
+func (in *installer) portNumber(port intstr.IntOrString) string {
+	if port.Type == intstr.Int {
+		return port.String()
+	}
+	for _, p := range find(in.pod, "containers.ports") {
+		if number, ok := p["containerPort"].(int64); ok && p["name"] == port.StrVal {
+			return strconv.FormatInt(number, 10)
+		}
+	}
+	return ""
+}
+
+// isWebhookPort reports whether a webhook calls the named Service at port.
+func (in *installer) isWebhookPort(service string, port int32) bool {
+	return slices.ContainsFunc(in.objects, func(o *object) bool {
+		references := slices.Concat(find(o.Object, admissionService), find(o.Object, conversionService))
+		return slices.ContainsFunc(references, func(reference fields) bool {
+			called, _ := reference["port"].(int64)
+			return reference["name"] == service && cmp.Or(called, 443) == int64(port)
+		})
+	})
+}
