@@ -234,3 +234,26 @@ func TestUpgradeTestIsNotMerged(t *testing.T) {
 		wantOnceInFile(t, readProject(t, p.Files.Dir), "test/e2e/upgrade_from_tag_test.go", wantStart)
 	}
 }
+
+// Argo CD can claim what has the instance label, so a new project selects by a key of its own. The
+// file must stay out of the Base, because an existing Deployment's selector is immutable.
+func TestSelectorHasAKeyOfItsOwn(t *testing.T) {
+	const file = "internal/controller/box_children.go"
+
+	files := readProject(t, writeProject(t, thisCheckout(t), New{Module: "a.io/a", Group: "a.io", Kind: "Box"}))
+
+	wantOnceInFile(t, files, file, `"a.io/box": obj.Name,`)
+	if strings.Contains(files[file], `"app.kubernetes.io/instance"`) {
+		t.Errorf("%s sets the instance label", file)
+	}
+	if InBase(file) {
+		t.Errorf("wherry upgrade --scaffold would merge a new selector into %s", file)
+	}
+}
+
+// For a kind named Role, kubectl get roles would list RBAC roles.
+func TestReadmeHasTheFullResourceName(t *testing.T) {
+	files := readProject(t, writeProject(t, thisCheckout(t), New{Module: "a.io/a", Group: "a.io", Kind: "Role"}))
+
+	wantOnceInFile(t, files, "README.md", "kubectl get roles.a.io\n")
+}

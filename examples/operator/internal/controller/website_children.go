@@ -133,12 +133,13 @@ func podLabels(obj *v1alpha1.Website) map[string]string {
 // selectorLabels returns the labels by which the Deployment and the Service select the pods of obj.
 // Never change them: the Deployment's selector is immutable, and the Service would lose its pods.
 //
-// Before you put them on a retained PVC or Secret, read about Argo CD in Wherry's docs/data.md.
-// Argo CD can mistake an object with the instance label for one of its own, and delete it.
+// Keep app.kubernetes.io/instance out of them. A StatefulSet copies its selector to its PVCs, and
+// Argo CD can mistake a PVC with that label for one of its own objects, and delete it.
 func selectorLabels(obj *v1alpha1.Website) map[string]string {
 	return map[string]string{
 		"app.kubernetes.io/name":      "website",
-		"app.kubernetes.io/instance":  obj.Name,
 		"app.kubernetes.io/component": "web",
+
+		"web.example.com/website": obj.Name,
 	}
 }
