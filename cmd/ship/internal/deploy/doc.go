@@ -22,6 +22,11 @@
 // binding has the name of this operator's, or its role may write the status of the CRD's kind, or it
 // has the project's name with a prefix or suffix and its role names that kind.
 //
+// # Children
+//
+// Uninstall leaves the children of the deleted objects to Kubernetes' garbage collector. That takes up
+// to about half a minute to learn of a new CRD, so uninstalling sooner can leave children behind.
+//
 // # Webhook configurations
 //
 // Deploy and Undeploy delete the configurations PROJECT-defaulting and PROJECT-validation if the
