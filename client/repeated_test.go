@@ -10,8 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr"
-	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,12 +22,11 @@ import (
 )
 
 // A controller reads its child objects in every reconcile, and marks the context of those reads
-// with reads.Repeated. These tests check how the client keeps such reads cheap.
+// with reads.RepeatedWith. These tests check how the client keeps such reads cheap.
 
 // repeatedReadContext returns a context for repeated reads that are reported to recorder.
 func repeatedReadContext(t *testing.T, recorder *readRecorder) context.Context {
-	quiet := logr.NewContext(t.Context(), logr.Discard())
-	return reads.Repeated(withReadRecorder(quiet, recorder))
+	return reads.RepeatedWith(withReadRecorder(t.Context(), recorder), nil)
 }
 
 // Listing a kind that is not installed costs a discovery request, so the client remembers the
@@ -119,82 +116,41 @@ func TestMissingKindIsObservedAndListedAfterAWrite(t *testing.T) {
 	})
 }
 
-// If a repeated read bypasses the cache, the client logs once which option would change that.
-func TestRepeatedReadsFromTheServerGetAdviceOnce(t *testing.T) {
+// The client tells the caller why a repeated read bypasses the cache.
+func TestRepeatedReadsReportWhyTheyBypassTheCache(t *testing.T) {
+	unstructuredIsUncached := []reads.Bypass{reads.UncachedUnstructured}
 	tests := map[string]struct {
-		cache      CacheOptions
-		form       string
-		wantAdvice map[string]string // part of the log line, for each method that logs one
+		cache             *CacheOptions
+		form              string
+		wantGet, wantList []reads.Bypass
 	}{
-		"no cache":            {form: "unstructured"},
-		"cached typed":        {form: "typed", cache: CacheOptions{Reader: &stubCache{}}},
-		"cached unstructured": {form: "unstructured", cache: CacheOptions{Reader: &stubCache{}, Unstructured: true}},
+		"no cache":            {form: "unstructured", wantGet: []reads.Bypass{reads.NoCache}},
+		"cached typed":        {form: "typed", cache: &CacheOptions{Reader: &stubCache{}}},
+		"cached unstructured": {form: "unstructured", cache: &CacheOptions{Reader: &stubCache{}, Unstructured: true}},
 		"uncached unstructured": {
-			form:       "unstructured",
-			cache:      CacheOptions{Reader: &stubCache{}},
-			wantAdvice: map[string]string{"Get": "Unstructured: true", "List": "Unstructured: true"},
+			form: "unstructured", cache: &CacheOptions{Reader: &stubCache{}},
+			wantGet: unstructuredIsUncached, wantList: unstructuredIsUncached,
 		},
 		"kind in DisableFor": {
-			form:       "typed",
-			cache:      CacheOptions{Reader: &stubCache{}, DisableFor: []Object{pod("p")}},
-			wantAdvice: map[string]string{"Get": `DisableFor" "kind"="Pod"`},
+			form: "typed", cache: &CacheOptions{Reader: &stubCache{}, DisableFor: []Object{pod("p")}},
+			wantGet: []reads.Bypass{reads.DisabledKind},
 		},
-	}
-	for name, tc := range tests {
-		for _, method := range []string{"Get", "List"} {
-			t.Run(name+"/"+method, func(t *testing.T) {
-				c := newServer(t).client(Options{Cache: &tc.cache})
-
-				ordinaryLog := logOfPodRead(t.Context(), t, c, method, tc.form)
-				firstLog := logOfPodRead(reads.Repeated(t.Context()), t, c, method, tc.form)
-				secondLog := logOfPodRead(reads.Repeated(t.Context()), t, c, method, tc.form)
-
-				expect.Equal(t, "log outside a reconcile", ordinaryLog, nil)
-				if advice, ok := tc.wantAdvice[method]; ok {
-					requireLen(t, "log of the first reconcile", firstLog, 1)
-					expect.Contains(t, "advice", firstLog[0], advice)
-				} else {
-					expect.Equal(t, "log of the first reconcile", firstLog, nil)
-				}
-				expect.Equal(t, "log of the second reconcile", secondLog, nil)
-			})
-		}
-	}
-}
-
-// logOfPodRead calls Get or List for typed or unstructured Pods, and returns what the call logs.
-func logOfPodRead(ctx context.Context, t *testing.T, c Client, method, form string) (lines []string) {
-	logger := funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{})
-	ctx = logr.NewContext(ctx, logger)
-	if method == "Get" {
-		noError(t, IgnoreNotFound(c.Get(ctx, keyOfPod, inForm(t, form, kindOfPod))))
-	} else {
-		noError(t, c.List(ctx, listInForm(form, kindOfPod)))
-	}
-	return lines
-}
-
-// Without a cache, nothing can watch a child object. The client tells the controller so.
-func TestChildIsUntrackedOnlyWithoutACache(t *testing.T) {
-	tests := map[string]struct {
-		cache         *CacheOptions
-		wantUntracked []schema.GroupKind
-		wantObserved  int
-	}{
-		"without a cache": {wantUntracked: []schema.GroupKind{widgetKind.GroupKind()}, wantObserved: 0},
-		"with a cache":    {cache: &CacheOptions{Reader: &stubCache{}}, wantUntracked: nil, wantObserved: 1},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			c := newServer(t).client(Options{Cache: tc.cache})
-			recorder := &readRecorder{}
-			child := inForm(t, "unstructured", widgetKind)
+			var got []reads.Bypass
+			ctx := reads.RepeatedWith(t.Context(), func(_ context.Context, kind schema.GroupKind, reason reads.Bypass) {
+				expect.Equal(t, "kind", kind, kindOfPod.GroupKind())
+				got = append(got, reason)
+			})
 
-			err := c.Get(repeatedReadContext(t, recorder), ObjectKeyFromObject(child), child)
+			noError(t, IgnoreNotFound(c.Get(ctx, keyOfPod, inForm(t, tc.form, kindOfPod))))
+			expect.Equal(t, "reasons for the Get", got, tc.wantGet)
 
-			noError(t, IgnoreNotFound(err))
-			expect.Equal(t, "untracked kinds", recorder.untracked, tc.wantUntracked)
-			expect.Equal(t, "observed reads", len(recorder.observed), tc.wantObserved)
+			got = nil
+			noError(t, c.List(ctx, listInForm(tc.form, kindOfPod)))
+			expect.Equal(t, "reasons for the List", got, tc.wantList)
 		})
 	}
 }
