@@ -59,7 +59,7 @@ var dataStores = map[string][]string{
 	// creates from its dataVolumeTemplates.
 	"cdi.kubevirt.io":              {"DataVolume"},
 	"ceph.rook.io":                 {"CephCluster", "CephBlockPool", "CephFilesystem", "CephObjectStore"},
-	"groupsnapshot.storage.k8s.io": {"VolumeGroupSnapshot"},
+	"groupsnapshot.storage.k8s.io": {"VolumeGroupSnapshot", "VolumeGroupSnapshotContent"},
 	"kubevirt.io":                  {"VirtualMachine"},
 	"snapshot.storage.k8s.io":      {"VolumeSnapshot", "VolumeSnapshotContent"},
 
@@ -67,12 +67,16 @@ var dataStores = map[string][]string{
 	"kms.aws.m.upbound.io":      {"Key"},
 	"kms.aws.upbound.io":        {"Key"},
 	"kms.cnrm.cloud.google.com": {"KMSCryptoKey", "KMSCryptoKeyVersion"},
+	"kms.gcp.m.upbound.io":      {"CryptoKey", "CryptoKeyVersion"},
+	"kms.gcp.upbound.io":        {"CryptoKey", "CryptoKeyVersion"},
 	"kms.services.k8s.aws":      {"Key"},
 
 	// The services of cloud providers.
 	"atlas.generated.mongodb.com":    {"Cluster", "FlexCluster"},
 	"atlas.mongodb.com":              {"AtlasDeployment"},
 	"bigquery.cnrm.cloud.google.com": {"BigQueryDataset", "BigQueryTable"},
+	"bigquery.gcp.m.upbound.io":      {"Dataset", "Table"},
+	"bigquery.gcp.upbound.io":        {"Dataset", "Table"},
 	"dbformysql.azure.com":           {"FlexibleServer", "FlexibleServersDatabase"},
 	"dbforpostgresql.azure.com":      {"FlexibleServer", "FlexibleServersDatabase"},
 	"dynamodb.aws.m.upbound.io":      {"Table"},
@@ -88,13 +92,19 @@ var dataStores = map[string][]string{
 	"s3.aws.upbound.io":              {"Bucket"},
 	"s3.services.k8s.aws":            {"Bucket"},
 	"spanner.cnrm.cloud.google.com":  {"SpannerInstance", "SpannerDatabase"},
+	"spanner.gcp.m.upbound.io":       {"Instance", "Database"},
+	"spanner.gcp.upbound.io":         {"Instance", "Database"},
 	"sql.azure.com":                  {"Server", "ServersDatabase", "ManagedInstance", "ManagedInstancesDatabase"},
 	"sql.cnrm.cloud.google.com":      {"SQLInstance", "SQLDatabase"},
+	"sql.gcp.m.upbound.io":           {"DatabaseInstance", "Database"},
+	"sql.gcp.upbound.io":             {"DatabaseInstance", "Database"},
 	"sqs.aws.m.upbound.io":           {"Queue"},
 	"sqs.aws.upbound.io":             {"Queue"},
 	"sqs.services.k8s.aws":           {"Queue"},
 	"storage.azure.com":              {"StorageAccount", "StorageAccountsBlobServicesContainer", "StorageAccountsFileServicesShare"},
 	"storage.cnrm.cloud.google.com":  {"StorageBucket"},
+	"storage.gcp.m.upbound.io":       {"Bucket"},
+	"storage.gcp.upbound.io":         {"Bucket"},
 
 	// Azure's Cosmos DB.
 	"documentdb.azure.com": {
