@@ -71,6 +71,16 @@ func TestStatefulSetReadsOnlyItsOwnClaims(t *testing.T) {
 			f.runBroker()
 			return nil
 		}},
+		"a rollout with a missing claim": {wantLists: 2, wantItems: 3, prepare: func(f *fixture) []client.Object {
+			f.runBroker()
+			f.must(f.reconcileBroker(f.withPassword(f.broker(4, "db:1"))...))
+			return nil
+		}},
+		"a rollout with an unlabelled claim": {wantLists: 2, wantItems: 3, prepare: func(f *fixture) []client.Object {
+			f.runBroker()
+			f.patch(f.claim(1), `{"metadata":{"labels":null}}`)
+			return nil
+		}},
 		"a creation after a deletion": {wantLists: 1, wantItems: 3, prepare: func(f *fixture) []client.Object {
 			f.runBroker()
 			f.delete(f.broker(3, ""))

@@ -5,6 +5,7 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -66,9 +68,9 @@ func TestLogSaysHowToCacheRenderedChildren(t *testing.T) {
 	c := f.cachedClient(ctrl.Options{})
 	set := childSet(unstructuredList("v1", "ServiceList"))
 
-	for range 2 {
-		f.must(set.Apply(ctx, c, f.site, f.object(serviceYAML)))
-	}
+	f.must(f.reconcileTimes(2, func(reconcileCtx context.Context) error {
+		return set.Apply(log.IntoContext(reconcileCtx, log.FromContext(ctx)), c, f.site, f.object(serviceYAML))
+	})...)
 
 	expect.Equal(t, "hints in the log", strings.Count(readLog(), "CacheOptions{Unstructured: true}"), 1)
 }
@@ -80,17 +82,19 @@ func TestLogNamesAChildsKindInDisableFor(t *testing.T) {
 	set := childSet(&corev1.ConfigMapList{}, &corev1.SecretList{})
 
 	// There is no hint while no child is a Secret, even if the operator reads one.
-	f.must(set.Apply(ctx, c, f.site, f.configMap("page", "x")))
-	err := c.Get(ctx, client.ObjectKey{Namespace: f.ns, Name: "no-child"}, &corev1.Secret{})
-	f.must(client.IgnoreNotFound(err))
+	f.must(f.reconcileOnce(func(reconcileCtx context.Context) error {
+		ctx := log.IntoContext(reconcileCtx, log.FromContext(ctx))
+		err := c.Get(ctx, client.ObjectKey{Namespace: f.ns, Name: "no-child"}, &corev1.Secret{})
+		return errors.Join(client.IgnoreNotFound(err), set.Apply(ctx, c, f.site, f.configMap("page", "x")))
+	}))
 	expect.Equal(t, "log", readLog(), "")
 
 	// Two calls with two Secrets each cause one hint.
-	for range 2 {
-		f.must(set.Apply(ctx, c, f.site,
+	f.must(f.reconcileTimes(2, func(reconcileCtx context.Context) error {
+		return set.Apply(log.IntoContext(reconcileCtx, log.FromContext(ctx)), c, f.site,
 			&corev1.Secret{ObjectMeta: f.named("one")},
-			&corev1.Secret{ObjectMeta: f.named("two")}))
-	}
+			&corev1.Secret{ObjectMeta: f.named("two")})
+	})...)
 	expect.Equal(t, "hints in the log", strings.Count(readLog(), "is in DisableFor"), 1)
 	expect.Contains(t, "log", readLog(), `"kind"="Secret"`)
 }

@@ -68,9 +68,6 @@ type Want struct {
 	// Retained is set by the keep.Retain rule. The child is never pruned and outlives its owner.
 	Retained bool
 
-	// HasData is set if deleting the child destroys stored data, as for a PersistentVolumeClaim.
-	HasData bool
-
 	// IsUnique is set by the keep.Once and keep.Initial rules. The child has values, such as a
 	// generated password, that are written only on creation and could not be restored.
 	IsUnique bool

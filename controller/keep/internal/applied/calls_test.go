@@ -4,10 +4,7 @@
 package applied
 
 import (
-	"slices"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"go.uber.org/goleak"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -81,9 +78,10 @@ func TestOneReconcileHasOneRecord(t *testing.T) {
 }
 
 // If one call wants a child and another prunes it, the child would be deleted in each reconcile.
-// The later call is rejected if that would destroy something that cannot be created again.
-func TestCallThatWouldDeleteDataIsRejected(t *testing.T) {
-	withData := Want{Child: childB.Child, HasData: true}
+// So the later call is rejected.
+func TestDisputedChildRejectsTheLaterCall(t *testing.T) {
+	secondClient := func(c *Call) { c.Cluster = remoteCluster }
+	secondCluster := func(c *Call) { c.Cluster, c.Client = remoteCluster, configuredClient{} }
 	tests := map[string]struct {
 		child         Want
 		changePruning func(*Call) // optional
@@ -91,29 +89,27 @@ func TestCallThatWouldDeleteDataIsRejected(t *testing.T) {
 		// Whether each of the two calls is rejected when it comes second.
 		rejectsPruning, rejectsWanting bool
 	}{
-		"child has data": {child: withData, rejectsPruning: true, rejectsWanting: true},
-		"child is unique": {
-			child:          Want{Child: childB.Child, IsUnique: true},
-			rejectsPruning: true, rejectsWanting: true,
-		},
-		"possibly another cluster": {
-			child: withData, changePruning: func(c *Call) { c.Cluster = remoteCluster },
-			rejectsPruning: true, rejectsWanting: false,
+		"one client":              {child: childB, rejectsPruning: true, rejectsWanting: true},
+		"a second client":         {child: childB, changePruning: secondClient, rejectsPruning: true, rejectsWanting: true},
+		"likely a second cluster": {child: childB, changePruning: secondCluster, rejectsPruning: true},
+		"likely a second cluster, but the child is unique": {
+			child:         Want{Child: childB.Child, IsUnique: true},
+			changePruning: secondCluster, rejectsPruning: true, rejectsWanting: true,
 		},
 
-		// In the remaining cases no data is at risk, and neither call is rejected.
-		"no data":       {child: childB},
-		"retained":      {child: retained(withData)},
-		"another set":   {child: withData, changePruning: func(c *Call) { c.FieldOwner = "other" }},
-		"another owner": {child: withData, changePruning: func(c *Call) { c.Owner.Key.Name = "other" }},
-		"another UID":   {child: withData, changePruning: func(c *Call) { c.Owner.UID = "other" }},
-		"other kinds":   {child: withData, changePruning: func(c *Call) { c.Kinds = nil }},
+		// In the remaining cases nothing is disputed, and neither call is rejected.
+		"retained":      {child: retained(childB)},
+		"another set":   {child: childB, changePruning: func(c *Call) { c.FieldOwner = "other" }},
+		"another owner": {child: childB, changePruning: func(c *Call) { c.Owner.Key.Name = "other" }},
+		"another UID":   {child: childB, changePruning: func(c *Call) { c.Owner.UID = "other" }},
+		"other kinds":   {child: childB, changePruning: func(c *Call) { c.Kinds = nil }},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			harmless := &Call{FieldOwner: "set"} // Begin must look beyond the first earlier call.
+			harmless := &Call{FieldOwner: "other set"} // Begin must look beyond the first earlier call.
 			wanting := callForSet("set", childA, test.child)
-			pruning := callForSet("set")
+			wanting.Client = configuredClient{}
+			pruning := callForSet("set", childA)
 			if test.changePruning != nil {
 				test.changePruning(pruning)
 			}
@@ -124,106 +120,6 @@ func TestCallThatWouldDeleteDataIsRejected(t *testing.T) {
 
 			_, rejected = reconcileWith(t, harmless, pruning).Begin(wanting)
 			expect.Equal(t, "the call that wants the child is rejected", rejected, test.rejectsWanting)
-		})
-	}
-}
-
-// A step is a call, and what it does if it is accepted.
-type step struct {
-	wants            []Want
-	creates, deletes []Child
-}
-
-var (
-	wantsA    = step{wants: []Want{childA}}
-	wantsB    = step{wants: []Want{childB}}
-	wantsBoth = step{wants: []Want{childA, childB}}
-	createsA  = step{wants: []Want{childA}, creates: []Child{childA.Child}}
-	deletesA  = step{deletes: []Child{childInOtherNamespace.Child, childA.Child}}
-)
-
-const (
-	never                        = 0
-	noPause                      = 0
-	oldGeneration, newGeneration = 1, 2 // of the owner
-)
-
-// firstRejectedReconcile repeats steps in up to ten reconciles, each after a pause. It returns the
-// number of the first in which a call is rejected, counting from 1, or never.
-func firstRejectedReconcile(memory *Memory, generation int64, pause time.Duration, steps ...step) int {
-	for number := 1; number <= 10; number++ {
-		time.Sleep(pause)
-		calls := &Calls{Memory: memory}
-		for _, step := range steps {
-			call := callForSet("set", step.wants...)
-			call.Owner.Generation = generation
-			if _, rejected := calls.Begin(call); rejected {
-				return number
-			}
-			calls.End(call, Effects{Created: step.creates, Deleted: slices.Clone(step.deletes)})
-		}
-	}
-	return never
-}
-
-// Calls may undo each other, for example to replace a child. They are rejected once that has
-// happened three times, at most a minute apart.
-func TestThreeUndoneDeletionsAreALoop(t *testing.T) {
-	tests := map[string]struct {
-		steps          []step
-		pause          time.Duration
-		wantRejectedAt int
-	}{
-		"created, then deleted": {steps: []step{createsA, deletesA}, pause: 59 * time.Second, wantRejectedAt: 4},
-		"over a minute apart":   {steps: []step{createsA, deletesA}, pause: 61 * time.Second, wantRejectedAt: never},
-		"deleted, then wanted":  {steps: []step{deletesA, wantsA}, wantRejectedAt: 4},
-		"never created again":   {steps: []step{wantsA, deletesA}, wantRejectedAt: never},
-		"applied in stages":     {steps: []step{createsA, wantsBoth}, wantRejectedAt: never},
-
-		// The second call brings the count to three, so the third is rejected in the same reconcile.
-		"wanted by two calls": {steps: []step{deletesA, wantsA, wantsA}, wantRejectedAt: 3},
-
-		// This can never converge, so it is rejected without counting.
-		"each prunes the other's child": {steps: []step{createsA, wantsB}, wantRejectedAt: 1},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				got := firstRejectedReconcile(&Memory{}, oldGeneration, test.pause, test.steps...)
-				expect.Equal(t, "first rejected reconcile", got, test.wantRejectedAt)
-			})
-		})
-	}
-}
-
-// A loop is remembered for longer than the longest backoff, so that retries are rejected too. A new
-// generation of the owner gets a fresh start only if the loop may have been a replacement.
-func TestLoopIsRememberedForAnHour(t *testing.T) {
-	tests := map[string]struct {
-		loop                []step
-		wantInNewGeneration int
-	}{
-		"a child is replaced":           {loop: []step{createsA, deletesA}, wantInNewGeneration: never},
-		"each prunes the other's child": {loop: []step{createsA, wantsB}, wantInNewGeneration: 1},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				memory := &Memory{}
-				firstRejectedReconcile(memory, oldGeneration, noPause, test.loop...)
-
-				// wantsA and wantsB have no effects, so only a remembered loop gets them rejected.
-				got := firstRejectedReconcile(memory, newGeneration, noPause, wantsA, wantsB)
-				expect.Equal(t, "first rejection in a new generation", got, test.wantInNewGeneration)
-
-				for range 2 { // Each rejection renews the hour.
-					got = firstRejectedReconcile(memory, oldGeneration, 59*time.Minute, wantsA, wantsB)
-					expect.Equal(t, "first rejection after 59 minutes", got, 1)
-				}
-
-				got = firstRejectedReconcile(memory, oldGeneration, 61*time.Minute, wantsA, wantsB)
-				expect.Equal(t, "first rejection after 61 minutes", got, never)
-			})
 		})
 	}
 }

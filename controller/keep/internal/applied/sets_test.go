@@ -204,7 +204,7 @@ func TestEndReturnsTheHoldersOfRetainedChildren(t *testing.T) {
 	ofAnotherOwner.Owner.UID = "other"
 
 	for _, call := range []*Call{namespaces, content} {
-		holders := reconcileWith(t, ofAnotherOwner, namespaces, content).End(call, Effects{})
+		holders := reconcileWith(t, ofAnotherOwner, namespaces, content).End(call)
 
 		expect.Equal(t, "holders after the call for "+call.FieldOwner, fmt.Sprint(holders), "[Namespace team]")
 	}

@@ -189,8 +189,8 @@ func (g *guard) beforeApplyStatefulSet(ctx context.Context, sts *child) error {
 	}
 
 	// The apply reuses the inspection's lists of PVCs, unless the call has created a PVC that they lack.
-	isPVC := func(id ownership.ID) bool { return id.Kind == kinds.PVC }
-	if slices.ContainsFunc(g.set.writer.effects.Created, isPVC) {
+	isNewPVC := func(c *child) bool { return c.Kind == kinds.PVC && c.wasCreated }
+	if slices.ContainsFunc(g.set.children, isNewPVC) {
 		sts.pvcLists = nil
 	}
 	return nil

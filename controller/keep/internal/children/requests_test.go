@@ -99,8 +99,9 @@ func TestRequestsForANewChild(t *testing.T) {
 		})
 	}
 
-	// The PVC has no labels, so it is found only by its name, after the list by labels and data-db-0.
-	want := "get, live list, live list, live list, live list, dry-run create, live list, patch, apply, list"
+	// The PVC has no labels, so it is found only by its name, after the list by labels. Each of the four
+	// claims is looked up once.
+	want := "get, live list, live list, live list, live list, live list, dry-run create, live list, patch, apply, list"
 	checkRequests(t, "StatefulSet with a small PVC, Replace", want, func(f *keeptest.Fixture) callUnderTest {
 		f.CreateAsUser(keeptest.NewPVC("default", "log-db-0", "1Gi"))
 		return applyCallFor(f, keeptest.DbStatefulSet("2Gi"), keep.Replace)

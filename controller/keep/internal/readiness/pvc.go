@@ -4,22 +4,14 @@
 package readiness
 
 import (
-	"encoding/json"
 	"fmt"
-	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 	"github.com/wherry-dev/wherry/controller/keep/internal/statefulset"
 )
-
-// ResizerDelay is how long Kubernetes may take to begin expanding a volume after its PVC has asked
-// for more. If the PVC shows no activity by then, nothing is expanding it.
-const ResizerDelay = time.Minute
 
 // judgePVC returns the verdict that the status of a PVC gives.
 func (p *progress) judgePVC() verdict {
@@ -27,28 +19,6 @@ func (p *progress) judgePVC() verdict {
 		return failed("its volume is lost")
 	}
 	return p.judgeSize(p.expansionProblem())
-}
-
-// judgeNewRequest returns the verdict for a PVC whose status shows no problem. Such a status may be
-// older than a raised request, because a PVC has no observedGeneration to tell.
-func (p *progress) judgeNewRequest(pvc metav1.Object) verdict {
-	v := p.judgeSize("its expansion has not begun yet")
-	if v.isReady() || p.awaitsPod() || !slices.ContainsFunc(pvc.GetManagedFields(), isNewRequest) {
-		return ready
-	}
-	v.expires = true
-	return v
-}
-
-// isNewRequest reports whether entry owns the requested size, and has changed within ResizerDelay.
-func isNewRequest(entry metav1.ManagedFieldsEntry) bool {
-	if entry.Time == nil || entry.FieldsV1 == nil || time.Since(entry.Time.Time) >= ResizerDelay {
-		return false
-	}
-
-	var fields jsontree.Object
-	err := json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields)
-	return err == nil && jsontree.At(fields, "f:spec", "f:resources", "f:requests", "f:storage") != nil
 }
 
 // judgeSize reports problem if there is one, and if the volume is smaller than its PVC requests.
@@ -66,7 +36,7 @@ func (p *progress) judgeSize(problem string) verdict {
 }
 
 // GrowthProblem returns why the volume of a PVC is smaller than the PVC requests. It returns "" if
-// the volume is large enough, if nothing is expanding it, or if the expansion only waits for a pod.
+// the volume is large enough, or if the expansion only waits for a pod.
 func GrowthProblem(pvc statefulset.PVCFields) string {
 	var p progress
 	if err := jsontree.Decode(pvc, &p); err != nil {
@@ -78,8 +48,8 @@ func GrowthProblem(pvc statefulset.PVCFields) string {
 	return ""
 }
 
-// expansionProblem returns why a PVC is still too small. It returns "" if nothing is expanding the
-// volume, or if the expansion only waits for a pod.
+// expansionProblem returns why a PVC is still too small. It returns "" if the expansion only
+// waits for a pod.
 func (p *progress) expansionProblem() string {
 	nodeError, controllerError := p.condition("NodeResizeError"), p.condition("ControllerResizeError")
 	switch {
@@ -93,7 +63,7 @@ func (p *progress) expansionProblem() string {
 		// Kubernetes sets no error condition if the provider lacks quota or space.
 		return "it is being expanded; if that lasts, its events say why"
 	}
-	return ""
+	return "its expansion has not begun; if that lasts, its events say why"
 }
 
 // awaitsPod reports whether a volume has grown, but its file system has yet to be resized by the node

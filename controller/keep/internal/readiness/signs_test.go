@@ -77,9 +77,8 @@ func TestSignAgainstHoldsBackAStage(t *testing.T) {
 func TestDegradedChildThatServesHoldsBackNoStage(t *testing.T) {
 	for status, wantCause := range map[string]string{
 		conditionsYAML("AllReplicasReady=False", "ClusterAvailable=True"): "it has AllReplicasReady=False",
-		"phase: Running, " + conditionsYAML("PodsReady=False"):            "it has PodsReady=False",
 		"ready: true, " + conditionsYAML("BackupReady=Unknown"):           "it has BackupReady=Unknown",
-		"phase: Running, healthy: false":                                  "it has healthy: false",
+		"ready: true, healthy: false":                                     "it has healthy: false",
 	} {
 		wantForStatus(t, status, notReady(wantCause+adviceOfReadyWhen))
 		expect.Equal(t, status+" holds back a stage", holdsBackAStage(customResourceWithStatus(t, status)), false)
@@ -94,6 +93,8 @@ func TestUnfinishedChildHoldsBackAStageDespiteAGoodSign(t *testing.T) {
 		"phase: Creating, " + conditionsYAML("ConfigValid=True"),
 		"phase: Creating, " + conditionsYAML("StorageReady=True"),
 		"phase: Running, " + conditionsYAML("Completed=False"),
+		"phase: Running, " + conditionsYAML("DatabaseReady=False"),
+		"phase: Running, healthy: false",
 		conditionsYAML("Succeeded=Unknown", "PodsReady=True"),
 		conditionsYAML("MigrationComplete=False", "DatabaseAvailable=True"),
 		conditionsYAML("AllReplicasReady=False", "ConfigValid=True", "Synced=True"),
@@ -215,7 +216,6 @@ func TestGrowingClaimIsNotReady(t *testing.T) {
 			want: notReady("its volume has 1Gi instead of 2Gi: it is being expanded; if that lasts, its events say why"),
 		},
 		"grown":           {spec: wants2Gi, status: "capacity: {storage: 2Gi}, " + resizing, want: isReady},
-		"nobody resizes":  {spec: wants2Gi, status: has1Gi, want: isReady},
 		"waits for a pod": {spec: wants2Gi, status: has1Gi + conditionsYAML("Resizing=True", "FileSystemResizePending=True"), want: isReady},
 		"waits for a node": {
 			spec: wants2Gi, status: has1Gi + "allocatedResourceStatuses: {storage: NodeResizePending}, " + resizing, want: isReady,

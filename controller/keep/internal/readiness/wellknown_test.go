@@ -123,11 +123,12 @@ func TestHealthOfZalandosCluster(t *testing.T) {
 
 func TestHealthOfCloudNativePGsDatabase(t *testing.T) {
 	checkEffects(t, cnpgDatabaseKind, "", map[string]string{
-		"applied: true, observedGeneration: 2":   ownerIsReady,
-		"message: the cluster is only a replica": ownerPrunes,
-		"applied: false":                         ownerWaits,
-		"applied: true, observedGeneration: 1":   ownerWaits,
-		"":                                       ownerWaits,
+		"applied: true, observedGeneration: 2":               ownerIsReady,
+		"message: waiting for the cluster to become primary": ownerPrunes,
+		"message: waiting for a stable primary instance":     ownerWaits,
+		"applied: false":                       ownerWaits,
+		"applied: true, observedGeneration: 1": ownerWaits,
+		"":                                     ownerWaits,
 	})
 }
 
@@ -152,7 +153,26 @@ func TestHealthOfMinIOsTenant(t *testing.T) {
 		"currentState: Pool Decommissioning Not Allowed, healthStatus: green": ownerWorksOn,
 
 		"currentState: Initialized, healthStatus: red": ownerWaits,
+
+		// The health is stale while no pod answers. In other states, the operator reports 0 pods in any case.
+		"currentState: Initialized, healthStatus: green, availableReplicas: 0":      ownerWaits,
+		"currentState: Initialized, healthStatus: green, availableReplicas: 4":      ownerIsReady,
+		"currentState: Restarting MinIO, healthStatus: green, availableReplicas: 0": ownerWorksOn,
+
 		"currentState: Provisioning MinIO Statefulset": ownerWaits,
+	})
+}
+
+// The pod on a dead node stays unavailable until somebody deletes the Node.
+func TestDaemonSetServesWithMostOfItsPods(t *testing.T) {
+	const fourNodes = currentGeneration + "desiredNumberScheduled: 4, "
+	checkEffects(t, daemonSetKind, "", map[string]string{
+		fourNodes + "updatedNumberScheduled: 4, numberAvailable: 4": ownerIsReady,
+		fourNodes + "updatedNumberScheduled: 4, numberAvailable: 3": ownerWorksOn,
+		fourNodes + "updatedNumberScheduled: 4, numberAvailable: 2": ownerWaits,
+		fourNodes + "updatedNumberScheduled: 1, numberAvailable: 3": ownerWaits,
+
+		"observedGeneration: 1, desiredNumberScheduled: 4, updatedNumberScheduled: 4, numberAvailable: 3": ownerWaits,
 	})
 }
 
@@ -161,6 +181,8 @@ func TestKnownKindsNameTheirField(t *testing.T) {
 		{rolloutKind, "phase: Paused, message: CanaryPauseStep", "its phase is Paused: CanaryPauseStep"},
 		{elasticsearchKind, "phase: Ready, health: red", "its health is red"},
 		{cnpgDatabaseKind, "applied: false, message: no such role", "its field applied is false: no such role"},
+		{cnpgDatabaseKind, "applied: false, observedGeneration: 1, message: no such role", "its last change has not been applied: no such role"},
+		{"example.com/v1 Database", "observedGeneration: 1, message: all is well", isOutdated.cause},
 		{crunchyKind, "instances: [{replicas: 1}]", "none of its instances is ready"},
 		{tenantKind, "currentState: Restarting MinIO, healthStatus: green", "its currentState is Restarting MinIO"},
 	} {

@@ -62,10 +62,27 @@ func (s Fields) ClaimCount() int {
 }
 
 // FirstClaimNames returns the names of the claims of s's first pod.
-func (s Fields) FirstClaimNames() []string {
+func (s Fields) FirstClaimNames() []string { return s.claimNames(0) }
+
+// MissingClaimNames returns the names of the claims of s that are not among pvcs.
+func (s Fields) MissingClaimNames(pvcs []PVCFields) []string {
+	exists := map[string]bool{}
+	for _, pvc := range pvcs {
+		exists[pvc.Metadata.Name] = true
+	}
+
+	var names []string
+	for member := range ptr.Deref(s.Spec.Replicas, 1) {
+		names = append(names, s.claimNames(member)...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return exists[name] })
+}
+
+// claimNames returns the names of the claims of one pod. The first pod is member 0, whatever its ordinal.
+func (s Fields) claimNames(member int32) []string {
 	var names []string
 	for _, template := range s.Spec.Templates {
-		names = append(names, fmt.Sprintf("%s-%s-%d", template.Metadata.Name, s.Metadata.Name, ptr.Deref(s.Spec.Ordinals.Start, 0)))
+		names = append(names, fmt.Sprintf("%s-%s-%d", template.Metadata.Name, s.Metadata.Name, ptr.Deref(s.Spec.Ordinals.Start, 0)+member))
 	}
 	return names
 }

@@ -29,7 +29,7 @@ func parseYAML[T any](t *testing.T, format string, args ...any) (value T) {
 }
 
 // A PVC grows with its template. Its request is lowered only to take back an expansion that has not
-// happened, and never below the volume's capacity.
+// happened, and only to more than the volume's capacity.
 func TestPlanResizes(t *testing.T) {
 	const statefulSetYAML = `
 metadata: {name: db}
@@ -52,7 +52,7 @@ spec:
 		"lowered":                 {from: "9Gi", to: "3Gi", request: "9Gi", want: "lower the request of 3Gi"},
 		"lowered, PVC was edited": {from: "9Gi", to: "3Gi", request: "5Gi"},
 		"lowered, PVC is smaller": {from: "9Gi", to: "3Gi", request: "2Gi", want: "enlarge 3Gi"},
-		"lowered to capacity":     {from: "9Gi", to: "2Gi", request: "9Gi", want: "lower the request of 2Gi"},
+		"lowered to capacity":     {from: "9Gi", to: "2Gi", request: "9Gi"},
 		"lowered below capacity":  {from: "9Gi", to: "1Gi", request: "9Gi", wantErr: "ask for at least 2Gi"},
 
 		"pending, unchanged": {from: "2Gi", to: "2Gi", request: "2Gi", pending: true},
@@ -78,7 +78,9 @@ spec:
 			expect.ErrorIs(t, "PlanResizes", err, nil)
 			var changes []string
 			for _, resize := range resizes {
-				changes = append(changes, resize.Verb+" "+resize.Size.String())
+				if resize.LeftOut == "" {
+					changes = append(changes, resize.Verb+" "+resize.Size.String())
+				}
 			}
 			expect.Equal(t, "changes", strings.Join(changes, ", "), tc.want)
 		})
