@@ -42,8 +42,8 @@ func brokerStatefulSet(broker *api.Broker, members int32) *appsv1.StatefulSet {
 	}
 }
 
-// claimTemplate returns the template of the members' PVCs. They inherit the selector's labels, so
-// Argo CD can mistake them for its own resources. The annotations stop it from deleting them.
+// claimTemplate returns the template of the members' PVCs. The annotations stop Argo CD from deleting
+// them if they ever get the label by which it tracks its resources.
 func claimTemplate(broker *api.Broker) corev1.PersistentVolumeClaim {
 	annotations := map[string]string{
 		"argocd.argoproj.io/sync-options":    "Prune=false,Delete=false",

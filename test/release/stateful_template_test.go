@@ -54,6 +54,11 @@ var statefulBugs = []struct {
 		subtest: "mistyped-size", want: "want: a request for 500Gi",
 	},
 	{
+		name: "a size that is set back ends no wait",
+		file: wikiController, old: "wikiVolumeProblem(obj, pvc)", new: "keep.Ready(pvc)",
+		subtest: "mistyped-size", want: "instead of 500Gi",
+	},
+	{
 		name: "a new UID replaces the restored pod",
 		file: wikiPod, old: `"%q", secret.Data`, new: `"%q %q", secret.UID, secret.Data`,
 		subtest: "restore", want: "want: the restored pod keeps running",
@@ -176,8 +181,8 @@ func addWikiBackups(t *testing.T, guide configurationGuide) {
 	addImports(t, controller, batch)
 	insertAfter(t, controller, "&corev1.ServiceList{}", ", "+guide.inline(t, "&batchv1.CronJobList{}"))
 	insertAfter(t, controller, "server, wikiService(obj)", ", "+guide.inline(t, "wikiNightlyBackup(obj)"))
-	replaceIn(t, controller, guide.inline(t, "keep.Ready(pvc)")+" //",
-		guide.inline(t, "cmp.Or(keep.Ready(pvc), r.checkNightlyBackup(ctx, obj))")+" //")
+	replaceIn(t, controller, guide.inline(t, "wikiVolumeProblem(obj, pvc)"),
+		guide.inline(t, "cmp.Or(wikiVolumeProblem(obj, pvc), r.checkNightlyBackup(ctx, obj))"))
 	contains(t, guide.page, callLastBackup)
 	insertBefore(t, controller, "\tpoll := ", strings.TrimPrefix(callLastBackup, "\n"))
 

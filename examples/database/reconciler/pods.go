@@ -16,11 +16,11 @@ func podLabels(db *Database, part string) map[string]string {
 // selectorLabels returns the labels that select the pods of one part, such as "server". Never
 // change them: a workload's selector is immutable, and the Service would lose the running pods.
 //
-// Before your first release, add "app.kubernetes.io/name" with the name of your application.
-// Without it, the selector also matches another application's pods with the same instance and part.
+// The key for the name belongs to this operator, so that the selector matches no other application's
+// pods. With app.kubernetes.io/instance, Argo CD could also mistake the server's PVC for its own.
 func selectorLabels(db *Database, part string) map[string]string {
 	return map[string]string{
-		"app.kubernetes.io/instance":  db.Name,
+		"data.example.com/database":   db.Name,
 		"app.kubernetes.io/component": part,
 	}
 }

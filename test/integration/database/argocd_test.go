@@ -16,7 +16,7 @@ import (
 )
 
 // When Argo CD deletes an application, it also deletes every object with the application's instance
-// label. The PVC with the data has that label, but must survive.
+// label. The PVC with the data must not get that label, and must survive even if somebody adds it.
 func TestDataOutlivesAnApplicationOfArgoCD(t *testing.T) {
 	t.Parallel()
 	ns := createNamespace(t)
@@ -28,10 +28,16 @@ func TestDataOutlivesAnApplicationOfArgoCD(t *testing.T) {
 	// Send Argo CD's requests: first for the Database, then for the other objects that it tracks.
 	harness.Must(t, live.Delete(t.Context(), db, client.PropagationPolicy(metav1.DeletePropagationForeground)))
 	harness.Within(t, harness.Timeout, "the Database is gone", func() bool { return !readIfExists(t, db) })
-	tracked := argocd.Delete.Run(t, live, client.ObjectKeyFromObject(db))
+	app := client.ObjectKeyFromObject(db)
+	expect.Equal(t, "objects that Argo CD tracks", argocd.Delete.Run(t, live, app), nil)
 
-	expect.Equal(t, "objects that Argo CD tracks", tracked, []string{dataPVCName})
 	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: objectMeta(ns, dataPVCName)}
+	mustRead(t, pvc)
+	unlabelled := pvc.DeepCopy()
+	pvc.Labels[argocd.InstanceLabel] = app.Name
+	harness.Must(t, live.Patch(t.Context(), pvc, client.MergeFrom(unlabelled)))
+
+	expect.Equal(t, "objects that Argo CD tracks by an added label", argocd.Delete.Run(t, live, app), []string{dataPVCName})
 	mustRead(t, pvc)
 	expect.Equal(t, "deletionTimestamp of the PVC", pvc.DeletionTimestamp, nil)
 }
