@@ -41,7 +41,7 @@ func (p *project) nestedModules() (modules []*modfile.File) {
 	// Syntax.Name is the path from which a go.mod was read.
 	for _, member := range p.workspace.otherModules() {
 		modules = slices.DeleteFunc(modules, func(mod *modfile.File) bool {
-			return sameFile(mod.Syntax.Name, member.Syntax.Name)
+			return tool.SameFile(mod.Syntax.Name, member.Syntax.Name)
 		})
 	}
 	return modules
@@ -54,14 +54,8 @@ func requiresDirectory(mod *modfile.File, dir string) bool {
 		if !filepath.IsAbs(target) {
 			target = filepath.Join(filepath.Dir(mod.Syntax.Name), target)
 		}
-		return origin.Required(mod, r.Old.Path) != "" && sameFile(target, dir)
+		return origin.Required(mod, r.Old.Path) != "" && tool.SameFile(target, dir)
 	})
-}
-
-func sameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // nestedFindings returns a to-do item for each nested module that is out of step with the project,

@@ -25,13 +25,12 @@ type workspace struct {
 	others []*modfile.File // the go.mod files of all modules except the project
 }
 
-// findWorkspace returns the workspace that uses the module in dir, or nil.
+// findWorkspace returns the workspace that uses the module in dir, or nil. Unlike
+// [tool.FindWorkspace], it also returns one that the go command rejects, as it does while the
+// modules are moved one by one.
 func findWorkspace(ctx context.Context, dir string) (*workspace, error) {
-	// tool.Command sets GOWORK=off, so restore the user's setting.
-	cmd := tool.Command(ctx, dir, "go", "env", "GOWORK")
-	cmd.Env = append(cmd.Env, "GOWORK="+os.Getenv("GOWORK"))
-	name, err := tool.Output(cmd)
-	if err != nil || name == "" || name == "off" {
+	name, err := tool.WorkspaceFile(ctx, dir)
+	if name == "" {
 		return nil, err
 	}
 
@@ -44,11 +43,6 @@ func findWorkspace(ctx context.Context, dir string) (*workspace, error) {
 		return nil, err
 	}
 
-	projectInfo, err := os.Stat(dir)
-	if err != nil {
-		return nil, err
-	}
-
 	var result *workspace // stays nil unless go.work lists the project
 	for _, use := range w.file.Use {
 		moduleDir := use.Path
@@ -57,7 +51,7 @@ func findWorkspace(ctx context.Context, dir string) (*workspace, error) {
 		}
 
 		// Skip a module whose go.mod is unreadable. The error surfaces when the project is compiled.
-		if info, err := os.Stat(moduleDir); err == nil && os.SameFile(info, projectInfo) {
+		if tool.SameFile(moduleDir, dir) {
 			result = w
 		} else if mod, err := readMod(filepath.Join(moduleDir, "go.mod")); err == nil {
 			w.others = append(w.others, mod)

@@ -21,21 +21,31 @@ type Workspace struct {
 	InUse bool
 }
 
-// FindWorkspace returns the workspace of the module in dir. It respects the GOWORK environment
-// variable.
-func FindWorkspace(ctx context.Context, dir string) Workspace {
-	runGo := func(args ...string) (string, error) {
-		cmd := Command(ctx, dir, "go", args...)
-		cmd.Env = append(cmd.Env, "GOWORK="+os.Getenv("GOWORK")) // undo Command's GOWORK=off
-		return Output(cmd)
+// WorkspaceFile returns the path of the go.work file that applies when the user runs the go command
+// in dir, or "" if there is none. It respects the GOWORK environment variable.
+func WorkspaceFile(ctx context.Context, dir string) (string, error) {
+	file, err := runGoAsUser(ctx, dir, "env", "GOWORK")
+	if err != nil || file == "off" {
+		return "", err
 	}
+	return file, nil
+}
 
-	file, err := runGo("env", "GOWORK")
-	if err != nil || file == "" || file == "off" {
+// runGoAsUser runs the go command with the user's GOWORK, which Command would turn off.
+func runGoAsUser(ctx context.Context, dir string, args ...string) (string, error) {
+	cmd := Command(ctx, dir, "go", args...)
+	cmd.Env = append(cmd.Env, "GOWORK="+os.Getenv("GOWORK"))
+	return Output(cmd)
+}
+
+// FindWorkspace returns the workspace of the module in dir, whose file is the WorkspaceFile.
+func FindWorkspace(ctx context.Context, dir string) Workspace {
+	file, err := WorkspaceFile(ctx, dir)
+	if err != nil || file == "" {
 		return Workspace{}
 	}
 
-	moduleDirs, err := runGo("list", "-m", "-f", "{{.Dir}}")
+	moduleDirs, err := runGoAsUser(ctx, dir, "list", "-m", "-f", "{{.Dir}}")
 	matchesDir := func(moduleDir string) bool { return SameFile(moduleDir, dir) }
 	return Workspace{File: file, InUse: err == nil && slices.ContainsFunc(strings.Split(moduleDirs, "\n"), matchesDir)}
 }
