@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/test/internal/jsontree"
 )
 
 // A change is one difference between the expected objects and those that a run produced. It becomes
@@ -167,7 +169,7 @@ func compare(want, got state) (changes []change) {
 // compareFields returns the fields that differ between two versions of an object, apart from
 // harmless differences in the status (see isTrace).
 func compareFields(object string, want, got fields) (changes []change) {
-	for field := range merged(want, got) {
+	for _, field := range jsontree.Differences(want, got) {
 		c := change{place: place{object, field}, want: want[field].plain, got: got[field].plain}
 		if c.want != c.got && !isTrace(c, want, got) {
 			changes = append(changes, c)

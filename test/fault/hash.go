@@ -5,9 +5,10 @@ package fault
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/test/internal/jsontree"
 )
 
 // hashField is the annotation in which package keep stores a hash of a child that has the Replace
@@ -102,7 +103,7 @@ func changedFields(object string, before, after state) (places []place) {
 	}
 
 	old, current := before[object][0], after[object][0]
-	for _, field := range slices.Sorted(maps.Keys(merged(old, current))) {
+	for _, field := range jsontree.Differences(old, current) {
 		p := place{object, field}
 		isOwnUID := current[field].raw == current[uidField].raw
 		if field == hashField || p.inStatus() || isOwnUID {

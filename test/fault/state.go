@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/jsontree"
 )
 
 // A state is a snapshot of the cluster's objects in a form that can be compared between runs. Each
@@ -58,10 +60,9 @@ func (s state) at(p place) value {
 func (n *naming) state(l listing, resources []string) state {
 	s, aliases := state{}, n.aliases(l)
 	for resource, object := range l.only(resources).all() {
-		f := flattener{aliases, resource, strconv.FormatInt(object.GetGeneration(), 10), fields{}}
-		f.add("", object.Object)
+		f := flattener{aliases, resource, strconv.FormatInt(object.GetGeneration(), 10)}
 		key := aliases.replace(keyOf(resource, object.GetNamespace(), object.GetName()))
-		s[key] = append(s[key], f.out)
+		s[key] = append(s[key], jsontree.Flatten(object.Object, f.members, bookkeeping.MatchString, f.valueOf))
 	}
 	return s
 }
@@ -103,39 +104,37 @@ var (
 // cover the expiry of a one-year certificate.
 const nearby = 400 * 24 * time.Hour
 
-// A flattener converts one object into a flat map from paths to values.
+// A flattener determines the paths and the values with which one object is flattened.
 type flattener struct {
 	aliases              aliases
 	resource, generation string
-	out                  fields
 }
 
-// add flattens content, the decoded JSON value at path, and stores each scalar in it in f.out.
-func (f flattener) add(path string, content any) {
-	if bookkeeping.MatchString(path) {
-		return
-	}
-
-	switch v := content.(type) {
-	case nil:
+// members is the [jsontree.Layout] of a state. It normalizes keys, which can contain names and UIDs.
+func (f flattener) members(path string, content any) (members []jsontree.Member) {
+	switch content := content.(type) {
 	case map[string]any:
 		seen := map[string]int{}
-		for _, key := range slices.Sorted(maps.Keys(v)) {
-			f.add(path+"."+numbered(seen, f.plain("", key)), v[key])
+		for _, key := range slices.Sorted(maps.Keys(content)) {
+			members = append(members, jsontree.Member{Step: "." + numbered(seen, f.plain("", key)), Value: content[key]})
 		}
 	case []any:
-		f.addList(path, v)
-	default:
-		// Decode base64 fields, so that their content can be matched with other values.
-		raw := fmt.Sprint(v)
-		isSecretData := f.resource == "secrets" && strings.HasPrefix(path, ".data.")
-		if isSecretData || strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
-			if decoded, err := base64.StdEncoding.DecodeString(raw); err == nil {
-				raw = string(decoded)
-			}
-		}
-		f.out[path] = value{raw, f.plain(path, raw)}
+		members = f.items(path, content)
 	}
+	return members
+}
+
+// valueOf converts the scalar at path. It decodes base64 fields, so that their content can be
+// matched with other values.
+func (f flattener) valueOf(path string, scalar any) value {
+	raw := fmt.Sprint(scalar)
+	isSecretData := f.resource == "secrets" && strings.HasPrefix(path, ".data.")
+	if isSecretData || strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
+		if decoded, err := base64.StdEncoding.DecodeString(raw); err == nil {
+			raw = string(decoded)
+		}
+	}
+	return value{raw, f.plain(path, raw)}
 }
 
 // numbered makes key unique by appending " (2)", " (3)" and so on if it has been seen before.
@@ -147,10 +146,10 @@ func numbered(seen map[string]int, key string) string {
 	return key
 }
 
-// addList adds the items of a list. In most lists the order only reflects what was written first,
+// items returns the members of a list. In most lists the order only reflects what was written first,
 // so items are sorted and, where possible, addressed by key instead of index. The few lists whose
 // order matters are not sorted.
-func (f flattener) addList(path string, items []any) {
+func (f flattener) items(path string, items []any) (members []jsontree.Member) {
 	ordered := slices.Contains([]string{"args", "command", "initContainers"}, path[strings.LastIndex(path, ".")+1:])
 	if !ordered {
 		items = slices.Clone(items)
@@ -163,8 +162,9 @@ func (f flattener) addList(path string, items []any) {
 		if _, isMap := item.(map[string]any); ordered || !isMap || key == "" {
 			key = strconv.Itoa(i)
 		}
-		f.add(path+"["+numbered(seen, key)+"]", item)
+		members = append(members, jsontree.Member{Step: "[" + numbered(seen, key) + "]", Value: item})
 	}
+	return members
 }
 
 // itemKey returns the key by which a list item is sorted and addressed, such as a container's name.

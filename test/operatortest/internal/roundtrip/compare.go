@@ -5,46 +5,39 @@ package roundtrip
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/jsontree"
 )
 
 // Lost compares a JSON object before a round trip (sent) and after it (got). It returns one line
 // for each value that is missing or changed in got. Additional fields in got are ignored.
-func Lost(sent, got map[string]any) []string { return lost(sent, got, "") }
+// Paths omit list indexes.
+func Lost(sent, got map[string]any) (lines []string) {
+	jsontree.Walk(sent, got, jsontree.ByPosition, func(path string, before, after any) bool {
+		path = strings.TrimPrefix(jsontree.WithoutIndexes(path), ".")
+		switch {
+		case after == nil && hasScalar(before):
+			lines = append(lines, path+" is lost")
+		case jsontree.IsScalar(before) && normalize(before) != normalize(after):
+			lines = append(lines, fmt.Sprintf("%s changed from %v to %v", path, before, after))
+		}
 
-// lost compares the values at path recursively. Paths omit list indexes.
-func lost(sent, got any, path string) (lines []string) {
-	switch sent := sent.(type) {
-	case nil: // nothing to lose
-	case map[string]any:
-		fields, _ := got.(map[string]any)
-		for _, name := range slices.Sorted(maps.Keys(sent)) {
-			lines = append(lines, lost(sent[name], fields[name], strings.TrimPrefix(path+"."+name, "."))...)
-		}
-	case []any:
-		// Pad got with nils, so that missing items are reported as lost.
-		items, _ := got.([]any)
-		items = append(slices.Clip(items), make([]any, len(sent))...)
-		for i := range sent {
-			lines = append(lines, lost(sent[i], items[i], path)...)
-		}
-	default:
-		if got == nil {
-			return []string{path + " is lost"}
-		}
-		if normalize(sent) != normalize(got) {
-			return []string{fmt.Sprintf("%s changed from %v to %v", path, sent, got)}
-		}
-	}
-
-	// If a whole object or list is gone, report it once rather than field by field.
-	if got == nil && len(lines) > 0 {
-		return []string{path + " is lost"}
-	}
+		// If a whole object or list is gone, report it once rather than field by field.
+		return after != nil
+	})
 	return slices.Compact(lines) // items of a list share their path, so lines can repeat
+}
+
+// hasScalar reports whether tree has anything to lose, unlike an empty object or list.
+func hasScalar(tree any) (found bool) {
+	jsontree.Walk(tree, nil, jsontree.ByPosition, func(_ string, value, _ any) bool {
+		found = found || jsontree.IsScalar(value)
+		return !found
+	})
+	return found
 }
 
 // normalize formats a scalar so that equivalent values compare equal. For example, the number 3

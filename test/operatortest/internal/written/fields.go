@@ -5,12 +5,13 @@ package written
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/test/internal/jsontree"
 )
 
 // A Key identifies an object by kind and name, so it stays the same if the object is recreated.
@@ -58,9 +59,6 @@ func (f Field) String() string {
 	return f.Key.String() + ": " + strings.TrimPrefix(f.Path, ".")
 }
 
-// listIndex matches an index in a path, such as "[0]".
-var listIndex = regexp.MustCompile(`\[\d+\]`)
-
 // Exception returns the CheckRestart argument that allows f to change. For a new object, this is
 // the kind, such as "Job". For a value, it is the kind followed by the path without list indexes,
 // such as "Service.spec.ports.name".
@@ -68,7 +66,7 @@ func (f Field) Exception() string {
 	if f.Change == ObjectCreated {
 		return f.Kind
 	}
-	return f.Kind + listIndex.ReplaceAllString(f.Path, "")
+	return f.Kind + jsontree.WithoutIndexes(f.Path)
 }
 
 // IsWithin reports whether exception names f, or something that contains f. For example, the field
