@@ -68,8 +68,11 @@ VERSION only if you have set GOPRIVATE, and git fetches that path from your own 
 "From a private git host" in docs/projects.md in Wherry's repository.
 
 The command updates go.mod, go.sum, vendor and the go line of go.work, but not your code.
-It also upgrades any other workspace modules that use Wherry. If the update fails, or if the
-Makefile runs a command that the new version lacks, nothing is changed.
+It also upgrades any other workspace modules that use Wherry. If the update fails, nothing
+is changed.
+
+If the project's scaffold is older than Wherry 0.26.0, the command changes nothing, and prints
+the commands that merge the scaffold with that release first.
 
 With --scaffold, the command then uses git to merge changes to the scaffold into the
 Makefile, the Dockerfile, cmd/main.go, config and the test setup. It leaves your types,
@@ -118,6 +121,10 @@ func upgradeModules(ctx context.Context, out io.Writer, query string) error {
 	if err != nil && query == "" {
 		return err
 	}
+	err = rescaffold.CheckRelease(o, ".")
+	if err != nil {
+		return err
+	}
 
 	err = migrate.Upgrade(ctx, out, o, ".", query)
 	if err != nil {
@@ -138,6 +145,10 @@ func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 		return err
 	}
 	err = rescaffold.CheckCommand(o)
+	if err != nil {
+		return err
+	}
+	err = rescaffold.CheckRelease(o, ".")
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 
 // condaPackages has the programs that the tests run, with their packages in conda-forge.
 var condaPackages = map[string]string{
-	"kubectl": "kubernetes-client", "helm": "kubernetes-helm", "curl": "curl", "crane": "crane", "openssl": "openssl",
+	"kubectl": "kubernetes-client", "helm": "kubernetes-helm", "curl": "curl", "crane": "crane", "openssl": "openssl", "zsh": "zsh",
 }
 
 // installing keeps parallel tests from installing the same program at once.

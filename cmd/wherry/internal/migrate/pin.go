@@ -51,10 +51,6 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 
 // pinAgain implements Pin for a module that already uses Wherry.
 func (u *upgrade) pinAgain(ctx context.Context) error {
-	if err := u.remindOfRecipes(ctx); err != nil {
-		return err
-	}
-
 	err := u.atomically(func() error {
 		return withVendor(ctx, u.project, func() error { return u.move(ctx, u.to, tidyIfNeeded) })
 	})

@@ -46,9 +46,6 @@ func Upgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, que
 		return err
 	}
 
-	if err := u.checkRecipes(ctx); err != nil {
-		return err
-	}
 	if err := u.moveAll(ctx); err != nil {
 		return err
 	}

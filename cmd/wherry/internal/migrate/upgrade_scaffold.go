@@ -18,8 +18,7 @@ import (
 type Scaffold interface {
 	// Dir returns the directory of the project.
 	Dir() string
-	// Write writes the merged files, and may edit go.mod. It returns an error if they have merge
-	// conflicts.
+	// Write writes the merged files. It returns an error if they have merge conflicts.
 	Write(ctx context.Context) error
 	// Generate regenerates the files that are derived from the merged ones, such as the manifests.
 	Generate(ctx context.Context) error
@@ -60,11 +59,8 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 		return withVendorStep(err, vendor, mayHaveEdits)
 	}
 
-	// The scaffold may add a tool directive to go.mod, and import more packages.
-	err = u.loadMod()
-	if err == nil {
-		err = u.tidy(ctx)
-	}
+	// The scaffold may import more packages.
+	err = u.tidy(ctx)
 	if err == nil && vendor != nil {
 		err = vendor.replace(ctx, mayHaveEdits)
 	}

@@ -43,14 +43,9 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
-var (
-	errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control")
-	errTooOld = errors.New("the project was created before Wherry 0.17.0, so its scaffold cannot be merged.\n" +
-		"Keep your Deployment's selector, which is immutable. If you take the check for stray arguments in cmd/main.go, " +
-		"write a flag such as --leader-elect true as --leader-elect=true in your installations")
-)
+var errNoBase = errors.New("there is no base for a merge: restore " + scaffold.BaseFile + " from version control")
 
-// byHand is the way across for a project that has no usable base.
+// byHand is the way across for a project that has no base.
 const byHand = "To upgrade without a merge, copy the Makefile's changes and any others that you want from the differences above. " +
 	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
 	"Then copy " + scaffold.BaseFile + " from a new project with the same names, commit, and repeat this command"
@@ -67,8 +62,6 @@ func (m *Merge) readRecord() (scaffold.Record, error) {
 	case semver.Compare("v"+record.Release, "v"+origin.Number) > 0:
 		return record, fmt.Errorf("the project's scaffold is from Wherry %s, "+
 			"and merging the one from Wherry %s would undo fixes: install a newer command", record.Release, origin.Number)
-	case record.IsTooOldToMerge():
-		return record, errTooOld
 	}
 	return record, nil
 }

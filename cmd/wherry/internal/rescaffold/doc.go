@@ -17,6 +17,7 @@
 // The merge never reports success for a scaffold fix that did not reach the project (see
 // missed.go), or that does not fit it (see checks.go and advice.go).
 //
-// Changing a template normally needs no change here. The exceptions are a line that the user's code
-// depends on (see withhold.go), and a new target that projects may already have (see uninstall.go).
+// Changing a template normally needs no change here. The exception is a line that the user's code
+// depends on (see withhold.go). A scaffold that is too old is left to an earlier release's command
+// (see outdated.go).
 package rescaffold
