@@ -126,16 +126,10 @@ var table = []group{
 	{name: "Parts of the wherry command", dir: "cmd/wherry", packages: everything, in: inTest | inLong, part: "command"},
 	{
 		name: "Releases", dir: "test/release", packages: []string{"."}, in: inLong, part: "release",
-		longFlags: []string{"-upgrade-from=" + oldestMerged + "," + lastRelease, "-test-before-merge", "-cache-miss"},
+		longFlags: []string{"-test-before-merge", "-cache-miss"},
 	},
 	{name: "Tools for releases", dir: "test/release", packages: everything, in: inLong, part: "release"},
 }
-
-// oldestMerged is the commit of release 0.17.0, the oldest whose scaffold wherry upgrade merges.
-const oldestMerged = "bce41788"
-
-// lastRelease is the commit of the newest release.
-const lastRelease = "447caf67"
 
 // slowest lists the packages to start first, so that none of them is left running alone at the end.
 // "." stands for the whole root module.
