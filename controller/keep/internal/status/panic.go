@@ -6,10 +6,8 @@ package status
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 	"github.com/wherry-dev/wherry/controller/reconcile"
@@ -55,17 +53,6 @@ func storePanic(ctx context.Context, c client.Client, obj client.Object) error {
 	// would also match the joined error from a failed write.
 	if err == errPanicked {
 		return nil
-	}
-	return err
-}
-
-// replaceNilPointer handles a reconciler that accidentally returns a nil *MyError as a non-nil
-// error. If calling Error on that value would panic, it returns an error that explains the mistake.
-// Otherwise it returns err unchanged.
-func replaceNilPointer(err error) error {
-	isNilPointer := err != nil && apiutil.IsNil(err)
-	if isNilPointer && fmt.Sprint(err) == "<nil>" { // fmt prints that if Error panics
-		return fmt.Errorf("the function passed to keep.Status returned a nil %T as its error: return a plain nil", err)
 	}
 	return err
 }
