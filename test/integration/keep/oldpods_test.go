@@ -74,7 +74,9 @@ func TestWhatIsSparedForOldPods(t *testing.T) {
 		},
 
 		// The new pods must not load the settings that the user has removed.
-		"an optional ConfigMap": {workload: withEnv("envFrom", "{configMapRef: {name: login, optional: true}}"), status: oldPods, wantSecret: true},
+		"an optional ConfigMap": {
+			workload: withEnv("envFrom", "{configMapRef: {name: login, optional: true}}"), status: oldPods, wantSecret: true,
+		},
 		"an optional volume": {
 			workload: withVolume("{name: a, secret: {secretName: login, optional: true}}"), status: oldPods, wantConfigMap: true,
 		},
