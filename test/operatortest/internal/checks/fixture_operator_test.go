@@ -22,6 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
@@ -252,5 +253,7 @@ func (o *scriptedOperator) Versions(schema.GroupKind) []apiextensionsv1.CustomRe
 }
 
 func (o *scriptedOperator) Installed() []*unstructured.Unstructured { return nil }
+
+func (o *scriptedOperator) OperatorRules() project.Rules { return nil }
 
 func (o *scriptedOperator) ExcuseNames(marker string) { o.excused = marker }

@@ -32,6 +32,9 @@ const (
 	stopped     Effect = "scaled to zero"
 )
 
+// notPrunable is the effect on a resource as a whole.
+const notPrunable Effect = "not prunable"
+
 // These effects are followed by the path of a field, as in "changed spec.replicas".
 const (
 	changed Effect = "changed" // outside the metadata and status

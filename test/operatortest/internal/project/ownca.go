@@ -76,7 +76,7 @@ func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
 			continue
 		}
 
-		for _, rule := range p.clusterRulesOf(namespace, account) {
+		for _, rule := range p.rulesOf(namespace, account)[""] {
 			if allowsChange(rule, target) {
 				return true
 			}
@@ -94,33 +94,6 @@ func podSpecOf(object *unstructured.Unstructured) corev1.PodSpec {
 		return As[batchv1.Job](object).Spec.Template.Spec // a Deployment has the same field
 	}
 	return corev1.PodSpec{}
-}
-
-// clusterRulesOf returns the rules of the ClusterRoles that the manifests bind to a ServiceAccount.
-func (p *Project) clusterRulesOf(namespace, account string) []rbacv1.PolicyRule {
-	subject := rbacv1.Subject{Kind: rbacv1.ServiceAccountKind, Namespace: namespace, Name: account}
-	bound := sets.New[string]()
-	for _, object := range p.Objects {
-		if object.GetKind() != "ClusterRoleBinding" {
-			continue
-		}
-		if binding := As[rbacv1.ClusterRoleBinding](object); slices.Contains(binding.Subjects, subject) {
-			bound.Insert(binding.RoleRef.Name)
-		}
-	}
-
-	if bound.Has("cluster-admin") { // every cluster has this role, so the manifests do not
-		all := []string{"*"}
-		return []rbacv1.PolicyRule{{APIGroups: all, Resources: all, Verbs: all}}
-	}
-
-	var rules []rbacv1.PolicyRule
-	for _, object := range p.Objects {
-		if object.GetKind() == "ClusterRole" && bound.Has(object.GetName()) {
-			rules = append(rules, As[rbacv1.ClusterRole](object).Rules...)
-		}
-	}
-	return rules
 }
 
 // allowsChange reports whether rule allows an update or a patch of a webhook configuration or CRD.

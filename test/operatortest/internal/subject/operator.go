@@ -14,6 +14,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/metrics"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/operatorlog"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
@@ -60,6 +61,8 @@ type Manifests interface {
 	Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion
 	// Installed returns the objects in the installed release's manifests, and the prerequisites.
 	Installed() []*unstructured.Unstructured
+	// OperatorRules returns what the installed release's roles allow its operator to do.
+	OperatorRules() project.Rules
 	// ExcuseNames keeps the test from failing when a role's resourceNames lack a name that contains
 	// marker. CheckSpecs uses it for the names that it makes up.
 	ExcuseNames(marker string)

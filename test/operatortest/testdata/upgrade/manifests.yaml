@@ -43,6 +43,7 @@ rules:
 - {apiGroups: [example.com], resources: ["*"], verbs: ["*"]}
 - {apiGroups: [apps], resources: [deployments], verbs: ["*"]}
 - {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], verbs: ["*"]}
+- {apiGroups: [batch], resources: [jobs], verbs: [list, create, delete]}
 - {apiGroups: [""], resources: [secrets, persistentvolumeclaims, namespaces], verbs: ["*"]}
 - {apiGroups: [""], resources: [configmaps], verbs: [get, list, watch, create, patch, delete]}
 ---
