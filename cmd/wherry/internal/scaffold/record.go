@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/mod/semver"
 	"golang.org/x/tools/txtar"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
@@ -45,15 +44,6 @@ type Record struct {
 	// Previous is the scaffold that preceded Base, if known. The difference between the two is what
 	// the last merge offered.
 	Previous Base
-}
-
-// IsTooOldToMerge reports whether r belongs to a project that was created before release 0.17.0.
-// Its manifests are in flow style, so today's would conflict with each of the user's edits.
-func (r Record) IsTooOldToMerge() bool {
-	// Release only tells who merged last, and a git hook may have reformatted the manifests. But the
-	// main.go of such a project has never had the check for stray arguments.
-	checksArguments := bytes.Contains(r.Base[project.Program+"/main.go"], []byte(".NArg()"))
-	return !checksArguments && semver.Compare("v"+r.Release, "v0.25.0") < 0
 }
 
 // ReadRecord returns the Record of a project. If it has none, the error is fs.ErrNotExist.

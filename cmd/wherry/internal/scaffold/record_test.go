@@ -20,8 +20,8 @@ func TestPlainRecord(t *testing.T) {
 	record, err := ParseRecord([]byte("-- Makefile --\nall:\n-- PROJECT --\nversion: 3\n"))
 
 	must(t, err)
-	if !record.IsTooOldToMerge() || string(record.Base["Makefile"]) != "all:\n" || len(record.Base) != 2 {
-		t.Errorf("got %q, want both files, too old to merge", record)
+	if record.Release != "" || string(record.Base["Makefile"]) != "all:\n" || len(record.Base) != 2 {
+		t.Errorf("got %q, want both files, and no release", record)
 	}
 }
 
