@@ -13,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/extension"
@@ -26,17 +25,12 @@ import (
 // readRecorder stands in for a controller that tracks the reads of its reconciler.
 type readRecorder struct {
 	reads.Watcher
-	observed  []extension.Read
-	untracked []schema.GroupKind
+	observed []extension.Read
 }
 
 func (r *readRecorder) ObserveRead(_ context.Context, read extension.Read, do func() error) error {
 	r.observed = append(r.observed, read)
 	return do()
-}
-
-func (r *readRecorder) ChildIsUntracked(_ context.Context, kind schema.GroupKind) {
-	r.untracked = append(r.untracked, kind)
 }
 
 // withReadRecorder returns a context whose reads are reported to r.
@@ -190,7 +184,7 @@ func TestCachedReadsPassOptionsAndErrors(t *testing.T) {
 	contexts := map[string]context.Context{
 		"no context":     nil, // some callers of event handlers pass none
 		"plain context":  t.Context(),
-		"in a reconcile": withReadRecorder(reads.Repeated(t.Context()), &readRecorder{}),
+		"in a reconcile": withReadRecorder(reads.RepeatedWith(t.Context(), nil), &readRecorder{}),
 	}
 	for name, ctx := range contexts {
 		t.Run(name, func(t *testing.T) {
