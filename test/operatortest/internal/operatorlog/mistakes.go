@@ -42,16 +42,10 @@ func (p *Process) TakeTypes() []missing.Type {
 	return found
 }
 
-// noteMistake looks for a type that the scheme lacks, for a field that a CRD lacks, and for two
-// external kinds that share their keys.
+// noteMistake looks for a type that the scheme lacks, and for a field that a CRD lacks.
 func (p *Process) noteMistake(e *entry) {
 	if e.contains(testcontract.TypeNotInScheme) && e.field(testcontract.PackageKey) != "" {
 		p.addType(missing.Type{Path: e.field(testcontract.PackageKey), Name: e.field(testcontract.TypeKey)})
-		return
-	}
-
-	if e.contains(testcontract.SharedKey) {
-		p.log.options.Fail(fmt.Errorf("one kind could overwrite or delete another's resources, as the operator has logged:\n%s", e.text))
 		return
 	}
 

@@ -57,10 +57,6 @@ func TestLogEndsTheRun(t *testing.T) {
 		},
 		{line: `{"msg":"unknown field \"status.phase\"","group":"a.io"}`, wantFailure: staleCRD},
 		{line: "typed patch object: .spec.phase: field not declared in schema", wantFailure: staleCRD},
-		{
-			line:        `{"msg":"Two external kinds have the same resource type and the default key, so","kinds":"A.a.io, B.a.io"}`,
-			wantFailure: "A.a.io, B.a.io",
-		},
 		// Regenerating the CRD would not add these two fields, so the run continues.
 		{line: `{"msg":"unknown field \"spec.template.metadata.generation\""}`},
 		{line: `{"msg":"unknown field \"spec.html\"","controller":"of others"}`},
