@@ -116,7 +116,8 @@ func ignoreNotFound(err error) error {
 
 // shortKey returns 32 characters that fit into any name or comment.
 func shortKey(prefix string, thing *Thing) string {
-	return fmt.Sprintf("%.16x", sha256.Sum256([]byte(prefix+"/"+thing.Namespace+"/"+thing.Name)))
+	key := prefix + "/thing/" + thing.Namespace + "/" + thing.Name
+	return fmt.Sprintf("%.16x", sha256.Sum256([]byte(key)))
 }
 
 func withBucket(t *testing.T, test func(f *fixture, store bucketStore, name string)) {

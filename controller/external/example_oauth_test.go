@@ -6,6 +6,7 @@ package external_test
 import (
 	"cmp"
 	"context"
+	"net/url"
 
 	"golang.org/x/oauth2/clientcredentials"
 
@@ -16,10 +17,11 @@ import (
 func useClientCredentials(session *external.Session) error {
 	id, idErr := session.Value("client-id")
 	secret, secretErr := session.Value("client-secret")
-	if err := cmp.Or(idErr, secretErr); err != nil {
+	login, urlErr := url.JoinPath(session.URL, "login")
+	if err := cmp.Or(idErr, secretErr, urlErr); err != nil {
 		return err
 	}
-	session.UseOAuth(&clientcredentials.Config{ClientID: id, ClientSecret: secret, TokenURL: session.URL + "/login"})
+	session.UseOAuth(&clientcredentials.Config{ClientID: id, ClientSecret: secret, TokenURL: login})
 	return nil
 }
 

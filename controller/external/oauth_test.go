@@ -75,6 +75,7 @@ func TestOAuthTokenIsSharedAndRenewed(t *testing.T) {
 // The example logs in, and the client ID is redacted like any other value of the Secret.
 func TestOAuthExample(t *testing.T) {
 	inBubble(t, &oauthService{}, ThingSpec{}, func(f *fixture) {
+		f.options.URL += "/" // which must not lead to //login
 		secret := f.secret("token")
 		secret.Data = map[string][]byte{"client-id": []byte("my-client"), "client-secret": []byte("right")}
 		f.must(f.client.Update(f.Context(), secret))

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -80,10 +81,12 @@ func TestTimedOutObjectsWaitBehindTheOthers(t *testing.T) {
 
 // runController queues the objects in a real controller, and runs that for a while.
 func (f *fixture) runController(things []*Thing, duration time.Duration) {
-	c, err := controller.NewUnmanaged("thing", controller.Options{
-		Reconciler: f.reconciler, MaxConcurrentReconciles: f.options.Workers, SkipNameValidation: new(true), Logger: logr.Discard(),
-	})
+	loop := f.reconciler.(external.Loop)
+	options := loop.Options
+	options.Reconciler, options.SkipNameValidation, options.Logger = loop, new(true), logr.Discard()
+	c, err := controller.NewUnmanaged("thing", options)
 	f.must(err)
+	f.must(c.Watch(loop.Source))
 	f.must(c.Watch(source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 		for _, thing := range things {
 			queue.Add(requestFor(thing))
@@ -94,53 +97,6 @@ func (f *fixture) runController(things []*Thing, duration time.Duration) {
 	ctx, cancel := context.WithCancel(f.Context())
 	defer time.AfterFunc(duration, cancel).Stop()
 	f.must(c.Start(ctx))
-}
-
-// Each object is retried when the controller would retry it. The provider allows 20 requests in each
-// ten seconds, and asks for a pause until the next window.
-func TestThrottleCostsLinearly(t *testing.T) {
-	retriesPerObject := func(objects int) (perObject float64) {
-		service := &pagedService{}
-		inBubble(t, service, ThingSpec{}, func(f *fixture) {
-			start(f, pagedReconciler(true))
-			due := map[*Thing]time.Time{}
-			for _, thing := range f.addMany(objects) {
-				due[thing] = time.Now()
-			}
-
-			reconciles, began := 0, time.Now()
-			f.throttle(20, 10*time.Second)
-			for ; len(due) > 0; reconciles++ {
-				f.thing = earliest(due)
-				next := f.thing
-				time.Sleep(time.Until(due[next]))
-				f.step()
-				due[next] = time.Now().Add(max(external.PauseAfter(f.err), time.Second))
-				if meta.IsStatusConditionTrue(f.thing.Status.Conditions, "Ready") {
-					delete(due, next)
-				}
-			}
-			perObject = float64(reconciles) / float64(objects)
-			f.Logf("%d objects: %d reconciles, and all are Ready after %s", objects, reconciles, time.Since(began))
-		})
-		return perObject
-	}
-
-	// Most objects are refused twice before they are given a turn, and a turn succeeds two times in three.
-	for _, objects := range []int{40, 160} {
-		if got := retriesPerObject(objects); got > 4.5 {
-			t.Errorf("got %.1f reconciles for each of %d objects, want at most 4.5", got, objects)
-		}
-	}
-}
-
-func earliest(due map[*Thing]time.Time) (first *Thing) {
-	for thing, at := range due {
-		if first == nil || at.Before(due[first]) || at.Equal(due[first]) && thing.Name < first.Name {
-			first = thing
-		}
-	}
-	return first
 }
 
 // throttle makes the provider answer only so many requests in each window.
@@ -157,5 +113,60 @@ func (f *fixture) throttle(limit int, window time.Duration) {
 		w.Header().Set("Retry-After", end.Add(time.Second-1).UTC().Format(http.TimeFormat))
 		w.WriteHeader(http.StatusTooManyRequests)
 		return true
+	}
+}
+
+// runThrottled runs a controller for new objects, each of which is queued again during the first pause, as its
+// finalizer's event would have it. It returns how many resources exist, and how many reconciles that took.
+func runThrottled(t *testing.T, objects int, duration time.Duration, throttle func(*fixture)) (resources, reconciles int) {
+	service := &pagedService{}
+	inBubble(t, service, ThingSpec{}, func(f *fixture) {
+		f.options.Transport, f.options.Poll = &oneAtATime{next: f}, 24*time.Hour
+		var connections atomic.Int64
+		r := pagedReconciler(true)
+		connect := r.Connect
+		r.Connect = func(ctx context.Context, thing *Thing, s *external.Session) (external.Client[*Record], error) {
+			connections.Add(1)
+			return connect(ctx, thing, s)
+		}
+		start(f, r)
+
+		throttle(f)
+		things := f.addMany(objects)
+		for _, f.thing = range things {
+			f.step()
+		}
+		f.runController(things, duration)
+		resources, reconciles = len(service.records), int(connections.Load())
+	})
+	return resources, reconciles
+}
+
+func TestThrottledObjectsCatchUp(t *testing.T) {
+	for _, length := range []time.Duration{10 * time.Second, 2 * time.Minute} {
+		resources, _ := runThrottled(t, 50, length+20*time.Second, func(f *fixture) {
+			end := time.Now().Add(length)
+			f.intercept = func(w http.ResponseWriter, _ *http.Request) bool {
+				if time.Now().Before(end) {
+					w.Header().Set("Retry-After", "14")
+					w.WriteHeader(http.StatusTooManyRequests)
+				}
+				return time.Now().Before(end)
+			}
+		})
+		expect.Equal(t, fmt.Sprint("resources 20s after a throttle of ", length), resources, 50)
+	}
+}
+
+// The provider allows 20 requests in each ten seconds, which is enough for five or six objects.
+func TestThrottleCostsLinearly(t *testing.T) {
+	for _, objects := range []int{40, 160, 320} {
+		duration := time.Duration(objects) * 3 * time.Second
+		resources, reconciles := runThrottled(t, objects, duration, func(f *fixture) { f.throttle(20, 10*time.Second) })
+		t.Logf("%d objects: %d reconciles", objects, reconciles)
+		expect.Equal(t, fmt.Sprint("resources after ", duration), resources, objects)
+		if reconciles > 7*objects {
+			t.Errorf("got %d reconciles for %d objects, want at most 7 for each", reconciles, objects)
+		}
 	}
 }

@@ -86,7 +86,7 @@ func number(id string) int64 {
 }
 
 // hashedKey returns a key that fits into a description, which Gitea limits to 255 characters. The
-// kinds can share it, because each searches its own list.
+// kinds can share it, because each searches its own list, which its Collection names.
 func hashedKey[O client.Object](prefix string, obj O) string {
 	return fmt.Sprintf("%.16x", sha256.Sum256([]byte(prefix+"/"+obj.GetNamespace()+"/"+obj.GetName())))
 }

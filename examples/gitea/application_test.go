@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	gitea "gitea.dev/sdk"
 	corev1 "k8s.io/api/core/v1"
@@ -91,4 +92,43 @@ func TestResponseWithTheSecretIsLost(t *testing.T) {
 
 	expect.Equal(t, "a response was lost", isLost.Load(), true)
 	f.must(f.checkSecretWorks())
+}
+
+// Two overlapping updates can leave the name of one and the secret of the other. The test produces that
+// state with an update that keeps the name, as a person does who regenerates the secret.
+func TestSecretIsReplacedBehindItsID(t *testing.T) {
+	f := newParallelFixture(t)
+	f.deploy(f.app)
+
+	id := number(f.app.Status.ID)
+	app := f.giteaResult(f.sdk.OAuth2.GetApplication(t.Context(), id))
+	same := gitea.CreateApplicationOption{Name: app.Name, RedirectURIs: app.RedirectURIs, ConfidentialClient: true}
+	f.giteaResult(f.sdk.OAuth2.UpdateApplication(t.Context(), id, same))
+
+	f.eventually(f.checkSecretWorks)
+}
+
+// An update that has timed out can still arrive, and would replace the secret of an early retry.
+func TestRetryWaitsForAnUpdateThatHasTimedOut(t *testing.T) {
+	f := newParallelFixture(t)
+	f.deploy(f.app)
+	updates := make(chan time.Time, 10)
+	f.setInterceptor(func(w http.ResponseWriter, req *http.Request, forward func(http.ResponseWriter)) {
+		if req.Method == http.MethodPatch {
+			updates <- time.Now()
+			if len(updates) == 1 {
+				w.WriteHeader(http.StatusGatewayTimeout)
+				return
+			}
+		}
+		forward(w)
+	})
+
+	f.patch(f.app, `{"spec":{"redirectURIs":["https://wiki.example.com/second"]}}`)
+	f.awaitReason(f.app, "Reconciled")
+
+	f.must(f.checkSecretWorks())
+	if first, retry := <-updates, <-updates; retry.Sub(first) < createWait {
+		t.Errorf("got the retry after %s, want at least %s", retry.Sub(first), createWait)
+	}
 }
