@@ -6,10 +6,8 @@ package external_test
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/wherry-dev/wherry/controller/external"
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -103,40 +101,12 @@ func (c listGetter) Get(ctx context.Context, id string) (*Record, error) {
 
 // When a namespace is deleted, the operator's own deletions shrink the list during the search and the Get.
 func TestGetDuringOtherDeletionsProvesNothing(t *testing.T) {
-	withDNS(t, func(f *fixture, service *dnsService) {
-		r := reconcilerWithID()
-		r.Connect = func(ctx context.Context, thing *Thing, s *external.Session) (external.Client[*Record], error) {
-			c, err := connectToDNS(ctx, thing, s)
-			return listGetter{c.(dnsClient)}, err
-		}
-		start(f, r)
-		var others []*Thing
-		for _, name := range []string{"first", "second", "last"} {
-			f.add(name, ThingSpec{Scope: "a", Name: name})
-			f.reconcile("Reconciled")
-			others = append(others, f.thing)
-		}
-		time.Sleep(time.Hour)
-		for _, f.thing = range others {
-			f.deleteThing()
-		}
-
-		others, isNested := others[:2], false
-		f.intercept = func(w http.ResponseWriter, _ *http.Request) bool {
-			if isNested || len(others) == 0 {
-				return false
-			}
-			isNested = true
-			_, err := f.reconciler.Reconcile(f.Context(), requestFor(others[0]))
-			f.must(err)
-			others, isNested = others[1:], false
-			reply(w, recordPage{})
-			return true
-		}
-		f.reconcile("Deleting")
-		f.reconcile("Gone")
-		service.wantOnlyTheForeignRecord(f)
-	})
+	r := reconcilerWithID()
+	r.Connect = func(ctx context.Context, thing *Thing, s *external.Session) (external.Client[*Record], error) {
+		c, err := connectToDNS(ctx, thing, s)
+		return listGetter{c.(dnsClient)}, err
+	}
+	testLookupsDuringOtherDeletions(t, r)
 }
 
 // A Monitor chooses the type of its settings when it is decoded.

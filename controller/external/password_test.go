@@ -100,7 +100,8 @@ func TestPasswordTakesOverADisposableSecret(t *testing.T) {
 
 // recipe is a WriteOnly function with which an operator manages the password itself.
 func (f *fixture) recipe(ctx context.Context, thing *Thing, role *Role) (string, error) {
-	secret := &corev1.Secret{Namespace: thing.Namespace, Name: thing.Name + "-password", Data: map[string][]byte{"password": []byte(rand.Text())}}
+	data := map[string][]byte{"password": []byte(rand.Text())}
+	secret := &corev1.Secret{Namespace: thing.Namespace, Name: thing.Name + "-password", Data: data}
 	rules := []keep.Rule{keep.Once, keep.Recreate, keep.Retain}
 	if !thing.Spec.Retain {
 		rules = []keep.Rule{keep.Once, keep.Disposable}
