@@ -10,7 +10,7 @@ var captions = map[string]string{
 		"and counts its two pods. A row names the operator's code and the phase of its run.",
 
 	"cache": "The memory and the CPU time for each object, in each way to store it. " +
-		"`Get` reads all objects in turn, so packed ones must be decoded.",
+		"`Get` reads all objects in turn, so packed ones must be decoded. The Lists are repeated, so custom resources stay decoded for them.",
 
 	"service": "A program that caches 3,000 pods, without a manager.",
 
