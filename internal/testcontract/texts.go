@@ -10,7 +10,6 @@ const (
 	ReconcileLoop     = "An object is reconciled in a loop"
 	WebhookPanic      = "Observed a panic in an admission webhook"
 	TypeNotInScheme   = "A type is not in the scheme"
-	SharedKey         = "Two external kinds have the same resource type and the default key"
 	HealthCheckFailed = "healthz check failed"
 )
 
