@@ -5,14 +5,28 @@ package denial
 
 import (
 	"errors"
-	"strings"
+	"regexp"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// Is reports whether err is a denial by an admission webhook, whatever its status code.
+// verdict matches the words that the API server puts before the message of an admission webhook
+// ("denied the request") or an admission policy ("denied request").
+var verdict = regexp.MustCompile(`denied (the )?request`)
+
+// Is reports whether err is a denial by an admission webhook or policy, whatever its status code.
 func Is(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "denied the request")
+	return err != nil && verdict.MatchString(err.Error())
+}
+
+// Cut splits the text of a denial into the API server's part and the message that the webhook or
+// policy has chosen. For any other text, it returns text, "" and false.
+func Cut(text string) (prefix, message string, isDenial bool) {
+	match := verdict.FindStringIndex(text)
+	if match == nil {
+		return text, "", false
+	}
+	return text[:match[1]], text[match[1]:], true
 }
 
 // IsGone reports whether err means that a write failed because its object does not exist.
