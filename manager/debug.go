@@ -39,6 +39,9 @@ func (m *controllerManager) describe() (p debugpage.Process) {
 			// While requests for the lease fail, the last holder that was seen is this process.
 			p.Leader = &debugpage.Leader{}
 		}
+		if err := e.elector.LastError(); err != nil {
+			p.Leader.Error = err.Error()
+		}
 	}
 	return p
 }

@@ -119,7 +119,8 @@ func TestDebugPageOfAFormerLeader(t *testing.T) {
 
 		lock.Fail(errors.New("partition"))
 		time.Sleep(time.Minute)
-		expect.Equal(t, "leader during the partition", mgr.describe().Leader, &debugpage.Leader{})
+		unknown := &debugpage.Leader{Error: "read lease " + lock.Describe() + ": partition"}
+		expect.Equal(t, "leader during the partition", mgr.describe().Leader, unknown)
 
 		lock.Fail(nil)
 		time.Sleep(time.Minute)

@@ -218,6 +218,7 @@ func (cs *causes) takeAll() causes {
 type Taken[T comparable] struct {
 	Key      T
 	Priority int
+	Waited   time.Duration // how long the key was ready before it was taken
 	causes   causes
 	entry    *entry[T]
 }

@@ -30,3 +30,11 @@ func (q *queue[T]) InspectKeys(keys []T) (byPriority map[int]int, delayed int, d
 	}
 	return byPriority, len(q.delayed), due
 }
+
+// IsReady reports whether key is queued, and waits only for a worker.
+func (q *queue[T]) IsReady(key T) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	e := q.entries[key]
+	return e != nil && e.state == ready
+}

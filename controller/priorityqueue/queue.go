@@ -253,9 +253,9 @@ func (q *queue[T]) GetWithPriority() (item T, priority int, shutdown bool) {
 func (q *queue[T]) Take() (t Taken[T], shutdown bool) {
 	q.mu.Lock()
 	for {
-		if t, waited, ok := q.takeLocked(q.now()); ok {
+		if t, ok := q.takeLocked(q.now()); ok {
 			q.mu.Unlock()
-			q.metrics.latency.Observe(seconds(waited))
+			q.metrics.latency.Observe(t.Waited.Seconds())
 			return t, false
 		}
 		if q.phase != running {
@@ -266,18 +266,17 @@ func (q *queue[T]) Take() (t Taken[T], shutdown bool) {
 	}
 }
 
-// takeLocked returns the next key, if there is one, and how long it waited.
-// q.mu must be held.
-func (q *queue[T]) takeLocked(now int64) (t Taken[T], waited int64, ok bool) {
+// takeLocked returns the next key, if there is one. q.mu must be held.
+func (q *queue[T]) takeLocked(now int64) (t Taken[T], ok bool) {
 	if q.phase == running {
 		q.promote(now)
 	}
 	e := q.next(now)
 	if e == nil {
-		return t, 0, false
+		return t, false
 	}
-	waited = q.markInFlight(e, now)
-	return Taken[T]{Key: e.key, Priority: e.priority, causes: e.causes.takeAll(), entry: e}, waited, true
+	waited := time.Duration(q.markInFlight(e, now))
+	return Taken[T]{Key: e.key, Priority: e.priority, Waited: waited, causes: e.causes.takeAll(), entry: e}, true
 }
 
 // next chooses the entry to return: normally the first one of the highest

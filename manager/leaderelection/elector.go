@@ -79,7 +79,8 @@ type Elector struct {
 	watched      bool         // the last record that was read had SeenAt
 	unconfirmed  *[]time.Time // when the failed updates since the last successful one were sent; a pointer keeps Elector comparable
 
-	holder atomic.Pointer[string] // of observed, for Leader
+	holder  atomic.Pointer[string] // of observed, for Leader
+	lastErr atomic.Pointer[error]  // for LastError
 }
 
 // NewElector returns an Elector for lock, or an error if the timing is invalid.
@@ -103,6 +104,22 @@ func (e *Elector) Leader() (identity string, self bool) {
 	return identity, identity == e.lock.Identity()
 }
 
+// LastError returns why the latest attempt to acquire or renew the lease has failed. It returns nil
+// if that attempt succeeded or found another leader. LastError can be called while another method
+// runs.
+func (e *Elector) LastError() error {
+	if err := e.lastErr.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// logFailure logs the error of an attempt, and keeps it for LastError.
+func (e *Elector) logFailure(err error, message string) {
+	e.lastErr.Store(&err)
+	e.log.Error(err, message)
+}
+
 // Campaign blocks until this process is the leader and returns its term. The
 // caller must then call Hold. Errors of the lock are logged and retried.
 // Campaign returns an error only if ctx ends.
@@ -111,6 +128,9 @@ func (e *Elector) Campaign(ctx context.Context) (*Term, error) {
 	for {
 		led, err := e.tryAcquireOrRenew(ctx, nil)
 		*e.unconfirmed = nil
+		if err == nil {
+			e.lastErr.Store(nil)
+		}
 		if led {
 			e.log.Info("Became the leader", "identity", e.lock.Identity())
 			e.lock.RecordEvent("became leader")
@@ -158,13 +178,14 @@ func (e *Elector) renew(ctx context.Context, t *Term) error {
 		led, err := e.tryAcquireOrRenew(attempt, t)
 		switch {
 		case led && t.renew(e.writeSentAt):
+			e.lastErr.Store(nil)
 			return true, nil
 		case led:
 			return false, errors.New("the lease was renewed too late")
 		case err == nil:
 			return false, fmt.Errorf("%s is the leader", e.observed.HolderIdentity)
 		case attempt.Err() == nil:
-			e.log.Error(err, "Could not renew the lease, will retry")
+			e.logFailure(err, "Could not renew the lease, will retry")
 			failure = err
 		case failure == nil:
 			failure = err
@@ -346,11 +367,12 @@ func (e *Elector) retryDelay(err error) time.Duration {
 // leader once.
 func (e *Elector) logWaiting(err error) {
 	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
+		e.lastErr.Store(nil)
 		e.log.Info("Another process was quicker to write the lease, will retry")
 		return
 	}
 	if err != nil {
-		e.log.Error(err, "Could not acquire the lease, will retry")
+		e.logFailure(err, "Could not acquire the lease, will retry")
 		return
 	}
 	if holder := e.observed.HolderIdentity; holder != e.loggedHolder {

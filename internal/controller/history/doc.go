@@ -14,7 +14,8 @@
 // seconds, and the runs get nowhere: the controller's writes cause its next runs,
 // two writers undo each other's work, the reconciler asks to run again without a
 // pause, or heartbeats wake it for nothing. Each reason is logged once; a metric
-// counts the objects.
+// counts the objects. The time that an object waits for a worker does not count
+// towards the five seconds, because many objects in a loop slow each other down.
 //
 // A controller that writes ever new objects, or follows what others change, makes
 // progress. What can be either, such as a number that rises in each run, is a loop

@@ -3,11 +3,7 @@
 
 package history
 
-import (
-	"cmp"
-
-	"github.com/wherry-dev/wherry/internal/manager/debugpage"
-)
+import "github.com/wherry-dev/wherry/internal/manager/debugpage"
 
 // maxBytes limits the size of the runs that a Recorder keeps, of all objects together.
 const maxBytes = 16 << 20
@@ -38,12 +34,14 @@ func (r *Recorder[request]) limitBytes() {
 }
 
 // dropObject drops the least urgent object and, among several, the one that has not run for the
-// longest time. r.mu must be held, and there must be an object.
+// longest time. Among those that are examined for a loop, it drops the one that has run last, because
+// the others are next in line, and none would ever get enough runs for a verdict.
+// r.mu must be held, and there must be an object.
 func (r *Recorder[request]) dropObject() {
 	var key request
 	var least *object
 	for k, o := range r.objects {
-		if least == nil || cmp.Or(o.urgency()-least.urgency(), o.last.Compare(least.last)) < 0 {
+		if least == nil || o.goesBefore(least) {
 			key, least = k, o
 		}
 	}
@@ -51,6 +49,17 @@ func (r *Recorder[request]) dropObject() {
 	delete(r.objects, key)
 	r.dropped++
 	count(&r.droppedFailing, least.runs.failing)
+}
+
+func (o *object) goesBefore(other *object) bool {
+	own, others := o.urgency(), other.urgency()
+	switch {
+	case own != others:
+		return own < others
+	case own == examinedObject:
+		return o.last.After(other.last)
+	}
+	return o.last.Before(other.last)
 }
 
 // noteDeletion updates o.gone from the causes of a run. That is only a guess, because a child can
@@ -63,18 +72,30 @@ func (o *object) noteDeletion(causes []debugpage.Cause) {
 	}
 }
 
-// urgency ranks the objects to keep: those that run, then those that fail, then those that wait,
-// and deleted ones last.
-func (o *object) urgency() int {
+// An urgency ranks the objects to keep.
+type urgency int
+
+const (
+	goneObject urgency = iota
+	healthyObject
+	waitingObject
+	examinedObject // it runs often, and may be in a loop
+	failingObject
+	runningObject
+)
+
+func (o *object) urgency() urgency {
 	switch {
 	case o.running:
-		return 3
+		return runningObject
 	case o.runs.failing:
-		return 2
+		return failingObject
 	case o.gone:
-		return -1
+		return goneObject
+	case o.window != nil:
+		return examinedObject
 	case o.runs.waiting:
-		return 1
+		return waitingObject
 	}
-	return 0
+	return healthyObject
 }

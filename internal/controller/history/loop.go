@@ -195,6 +195,10 @@ func (w *window) requeues() *loop {
 // noise finds events that lead to nothing. A status that changes is no noise,
 // because controllers wait for one, unless only its timestamps do.
 func (w *window) noise(fields []field) *loop {
+	// In a backlog, even rare events cause one run after the other.
+	if w.runs == loopRuns && w.queued > period {
+		return nil
+	}
 	for _, f := range fields {
 		t := w.fields[f]
 		total := w.fields[field{target{kind: f.kind}, f.path}]

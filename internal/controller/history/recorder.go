@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sort"
 	"strings"
@@ -46,6 +47,7 @@ type Recorder[request comparable] struct {
 	counts       map[request]int // runs of each key since countedSince
 	countedSince time.Time
 	logged       map[loop]bool
+	watchErrors  map[*debugpage.WatchError]bool
 	queue        any
 	workers      int
 
@@ -65,7 +67,9 @@ type object struct {
 	loop    *loop
 	suspect int // runs in a row that can be a loop
 
-	goroutine writes.Goroutine // of the current run, if the debug page shows it
+	// These describe the current run, if the debug page shows it.
+	current   *Run
+	goroutine writes.Goroutine
 }
 
 // New creates a Recorder. loops counts the objects that are found to be in a
@@ -74,6 +78,7 @@ func New[request comparable](controller string, log logr.Logger, loops prometheu
 	return &Recorder[request]{
 		name: controller, log: log, loops: loops,
 		objects: map[request]*object{}, counts: map[request]int{}, logged: map[loop]bool{},
+		watchErrors: map[*debugpage.WatchError]bool{},
 	}
 }
 
@@ -160,7 +165,7 @@ func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.T
 		}
 		o = r.add(taken.Key)
 	}
-	o.expire(now)
+	o.expire(now.Add(-taken.Waited))
 	if often && o.window == nil {
 		o.window = newWindow(now)
 	}
@@ -169,19 +174,20 @@ func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.T
 	run.causes, run.missed = taken.ShownCauses()
 	if o.window != nil {
 		run.events, o.window.pending = o.window.pending, nil
+		o.window.queued += min(taken.Waited, now.Sub(o.window.ended))
 	}
 	return run
 }
 
-// NoteGoroutine records which goroutine executes run, so that the debug page can name it if the
-// run hangs.
+// NoteGoroutine records which goroutine executes run, so that the debug page can name it and the
+// run's causes if the run hangs.
 func (r *Recorder[request]) NoteGoroutine(run *Run, goroutine writes.Goroutine) {
 	if !run.shown {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	run.object.goroutine = goroutine
+	run.object.current, run.object.goroutine = run, goroutine
 }
 
 // expire ends the examination of an object that has come to rest.
@@ -194,10 +200,14 @@ func (o *object) expire(now time.Time) {
 // runsOften counts a run. r.mu must be held.
 func (r *Recorder[request]) runsOften(key request, now time.Time) bool {
 	if now.Sub(r.countedSince) >= period {
-		clear(r.counts)
+		// A key that waits for a worker has not come to rest. It runs as often as the workers allow, so
+		// many objects in a loop slow each other down.
+		maps.DeleteFunc(r.counts, func(other request, _ int) bool { return !r.waitsForWorker(other) })
 		r.countedSince = now
-		maps.DeleteFunc(r.objects, func(_ request, o *object) bool {
-			o.expire(now)
+		maps.DeleteFunc(r.objects, func(other request, o *object) bool {
+			if o.window != nil && other != key && !r.waitsForWorker(other) { // Begin checks key itself
+				o.expire(now)
+			}
 			return o.window == nil && !r.all.Load()
 		})
 		r.followed.Store(len(r.objects) > 0)
@@ -208,6 +218,12 @@ func (r *Recorder[request]) runsOften(key request, now time.Time) bool {
 	}
 	r.counts[key] = n
 	return n >= oftenRuns
+}
+
+// waitsForWorker reports whether key is ready in the queue. r.mu must be held.
+func (r *Recorder[request]) waitsForWorker(key request) bool {
+	queue, ok := r.queue.(interface{ IsReady(request) bool })
+	return ok && queue.IsReady(key)
 }
 
 // add adds an object, and drops another one if there are too many. r.mu must be held.
@@ -229,7 +245,7 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	o := run.object
-	o.running = false
+	o.running, o.current = false, nil
 	if r.all.Load() {
 		o.noteDeletion(run.record.Causes)
 		o.runs.add(run.entry())
@@ -243,7 +259,7 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	if w == nil {
 		return
 	}
-	if w.add(run, now); now.Sub(w.since) < period {
+	if w.add(run, now); !w.isComplete() {
 		return
 	}
 	found := w.loop()
@@ -271,7 +287,11 @@ func (r *Recorder[request]) report(o *object, found *loop, perSecond float64) {
 		return
 	}
 	r.logged[kind] = true
-	r.log.Info(testcontract.ReconcileLoop, testcontract.ObjectKey, o.name, "runsPerSecond", int(perSecond+0.5),
+	rate := math.Round(perSecond)
+	if perSecond < 1 {
+		rate = math.Round(perSecond*100) / 100
+	}
+	r.log.Info(testcontract.ReconcileLoop, testcontract.ObjectKey, o.name, "runsPerSecond", rate,
 		testcontract.ReasonKey, found.String(), testcontract.RemedyKey, found.remedy())
 }
 
@@ -286,6 +306,9 @@ func (r *Recorder[request]) State() debugpage.Controller {
 	}); ok {
 		c.Ready, c.Delayed, due = queue.InspectKeys(slices.Collect(maps.Keys(r.objects)))
 	}
+	for failed := range r.watchErrors {
+		c.WatchErrors = append(c.WatchErrors, *failed)
+	}
 	now := time.Now()
 	for key, o := range r.objects {
 		shown := debugpage.Object{Name: o.name, NextRun: due[key], Runs: o.runs.list(), MayLackRuns: o.late}
@@ -295,7 +318,10 @@ func (r *Recorder[request]) State() debugpage.Controller {
 		if o.running {
 			shown.RunningSince, shown.Goroutine = o.last, string(o.goroutine)
 		}
-		if o.loop != nil && now.Sub(o.last) < period {
+		if o.current != nil {
+			shown.RunningCauses = o.current.describeCauses()
+		}
+		if o.loop != nil && (now.Sub(o.last) < period || r.waitsForWorker(key)) {
 			shown.Loop = fmt.Sprintf("%s. Remedy: %s.", o.loop, o.loop.remedy())
 		}
 		c.Objects = append(c.Objects, shown)

@@ -42,7 +42,7 @@ func (e *logEntry) isRepeatedBy(next *logEntry) bool {
 	if next.worth.isEdit() && next.Start.Sub(e.Last) >= restTime {
 		return false
 	}
-	return e.Result == next.Result && e.messages == next.messages && e.DroppedWrites == next.DroppedWrites &&
+	return e.Result == next.Result && e.Reason == next.Reason && e.messages == next.messages && e.DroppedWrites == next.DroppedWrites &&
 		reflect.DeepEqual(e.Causes, next.Causes) && reflect.DeepEqual(e.Writes, next.Writes)
 }
 
@@ -51,7 +51,7 @@ func (e *logEntry) isRepeatedBy(next *logEntry) bool {
 func sizeOf(run *debugpage.Run) int {
 	const perString = 16 // its header in a slice, or the rounding of its allocation
 
-	n := 2*int(reflect.TypeFor[logEntry]().Size()) + len(run.Result) + len(run.Error) + len(run.Waiting)
+	n := 2*int(reflect.TypeFor[logEntry]().Size()) + len(run.Result) + len(run.Error) + len(run.Reason) + len(run.Waiting)
 	n += cap(run.Causes) * int(reflect.TypeFor[debugpage.Cause]().Size())
 	n += cap(run.Writes) * int(reflect.TypeFor[debugpage.Write]().Size())
 	for _, w := range run.Writes {

@@ -28,8 +28,9 @@ const (
 )
 
 // A window collects the evidence for deciding whether a key is being reconciled in a loop. It
-// covers one period of a few seconds. The Recorder adds each run (reconcile) of the key to the
-// window, and at the end of the period, the rules in loop.go evaluate the totals.
+// covers one period of a few seconds, or longer if the key has to wait for a worker. The Recorder
+// adds each run (reconcile) of the key to the window, and once the window is complete, the rules in
+// loop.go evaluate the totals.
 //
 // The central question is whether the controller is responding to the outside world or keeping
 // itself busy. This file uses three terms for that:
@@ -43,6 +44,7 @@ const (
 type window struct {
 	since, ended time.Time     // when the window began, and when its latest run ended
 	busy         time.Duration // the total duration of the runs
+	queued       time.Duration // how long the key has waited for a worker between them
 	pending      []*sighting   // the events for the next run
 
 	runs int // counts all runs, which are numbered from 1, so it is also the latest run's number
@@ -133,6 +135,16 @@ type writer struct {
 
 func newWindow(now time.Time) *window {
 	return &window{since: now, ended: now, objects: map[target]*activity{}, fields: map[field]*tally{}}
+}
+
+// isComplete reports whether the window can be judged. If a period has too few runs for a loop, the
+// time that the key has waited for a worker does not count.
+func (w *window) isComplete() bool {
+	length := w.ended.Sub(w.since)
+	if w.runs < loopRuns {
+		length -= w.queued
+	}
+	return length >= period
 }
 
 // entry returns m[key], creating it if necessary. If m is full, the new value is not stored, so

@@ -20,7 +20,19 @@ type Controller struct {
 	Dropped        int `json:"dropped,omitempty"`        // records of objects that had to make room for others
 	DroppedFailing int `json:"droppedFailing,omitempty"` // those of them whose latest run had failed
 
+	// Until the controller has started, these say how far it has come.
+	Unsynced []string `json:"unsynced,omitempty"` // the sources that it waits for
+	Warm     bool     `json:"warm,omitempty"`     // all its sources have synced
+
+	WatchErrors []WatchError `json:"watchErrors,omitempty"`
+
 	hints []string // see extension.Hinter
+}
+
+// WatchError says why a controller cannot begin to watch a kind, such as a missing CRD.
+type WatchError struct {
+	Kind  string `json:"kind"` // the Go type, with the kind if it is unstructured
+	Error string `json:"error"`
 }
 
 // Object is an object that a controller has reconciled, with its latest runs.
@@ -33,6 +45,9 @@ type Object struct {
 
 	// Goroutine is the number that stack traces show for the goroutine of the current run, if there is one.
 	Goroutine string `json:"goroutine,omitempty"`
+
+	// RunningCauses are the causes of the current run, which is not in Runs until it has ended.
+	RunningCauses []Cause `json:"runningCauses,omitempty"`
 
 	// Total counts all runs since the record began, and Recent those of the last few minutes. Both
 	// include the runs that were dropped.
@@ -65,6 +80,9 @@ type Run struct {
 	// Waiting has the reason and the message of a keep.Waiting, such as "SecretMissing: Secret db does not exist".
 	// Under keep.Status, it also names the finalizers that a deleted object still has.
 	Waiting string `json:"waiting,omitempty"`
+
+	// Reason is that of the keep.Waiting or keep.Stalled in Error, if there is one.
+	Reason string `json:"reason,omitempty"`
 
 	// Notable is set if the run failed, created or deleted something, or followed a change that
 	// somebody else made outside a status. The page never folds such a run into another.

@@ -43,6 +43,16 @@ func (w *htmlWriter) link(id, address, text string) {
 	}
 }
 
+// sentence writes a fact or a note. If it names the goroutine dump, that is a link with the given ID.
+func (w *htmlWriter) sentence(id, text string) {
+	before, after, found := strings.Cut(text, goroutineDump)
+	w.put(`%s`, before)
+	if found {
+		w.link(id, goroutineDump, goroutineDump)
+		w.put(`%s`, after)
+	}
+}
+
 // html renders the document for a browser.
 func (d *document) html() string {
 	w := &htmlWriter{unfolded: d.query.Has("all")}
@@ -84,7 +94,9 @@ func (w *htmlWriter) section(s *section) {
 	}
 	for _, f := range s.facts {
 		problem, is := strings.CutPrefix(f, "! ")
-		w.put(`<p class="%s">%s</p>`, problemClass[is], problem)
+		w.put(`<p class="%s">`, problemClass[is])
+		w.sentence(id+":dump", problem)
+		w.WriteString(`</p>`)
 	}
 	if len(s.rows) > 0 {
 		w.table(s, id)
@@ -147,7 +159,8 @@ func (w *htmlWriter) row(r *row, columns []column, sectionID string) {
 	}
 
 	for _, note := range r.notes {
-		w.put(`<tr class="%s"><td colspan="%s">%s`, noteClass, fmt.Sprint(len(columns)), note)
+		w.put(`<tr class="%s"><td colspan="%s">`, noteClass, fmt.Sprint(len(columns)))
+		w.sentence(sectionID+":"+r.link+":dump", note)
 	}
 }
 

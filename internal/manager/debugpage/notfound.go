@@ -25,6 +25,13 @@ func (c *Controller) unknownObject(now time.Time, name string, q query) *documen
 	}
 
 	facts := []string{fmt.Sprintf("! Controller %s has no record of %q.", c.Name, name), reason}
+	switch {
+	case c.Workers == 0:
+		facts = append(facts, c.notStartedFact())
+	case len(c.Ready) > 0 || c.busyWorkers() == c.Workers: // client-go's queue does not tell what is ready
+		facts = append(facts, fmt.Sprintf("The object may be waiting in the queue, with %d of %s busy.",
+			c.busyWorkers(), counted(c.Workers, "worker")))
+	}
 	return &document{
 		title:    c.Name + " " + name,
 		up:       q.link(Path + c.Name),

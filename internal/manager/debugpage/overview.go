@@ -80,6 +80,9 @@ func (o *Overview) addControllers(p *Page) {
 
 		sum := &o.Controllers[i]
 		sum.Workers += c.Workers
+		sum.Warm = sum.Warm || c.Warm
+		sum.Unsynced = slices.Compact(slices.Sorted(slices.Values(append(sum.Unsynced, c.Unsynced...))))
+		sum.addWatchErrors(c.WatchErrors)
 		sum.Delayed += c.Delayed
 		sum.Dropped += c.Dropped
 		sum.DroppedFailing += c.DroppedFailing
@@ -92,6 +95,15 @@ func (o *Overview) addControllers(p *Page) {
 			sum.Ready[priority] += n
 		}
 	}
+}
+
+// addWatchErrors adds the errors that c lacks, and keeps all in a stable order.
+func (c *Controller) addWatchErrors(added []WatchError) {
+	all := append(c.WatchErrors, added...)
+	sort.Slice(all, func(i, j int) bool {
+		return cmp.Or(cmp.Compare(all[i].Kind, all[j].Kind), cmp.Compare(all[i].Error, all[j].Error)) < 0
+	})
+	c.WatchErrors = slices.Compact(all)
 }
 
 // addCache adds the contents of a shard's cache to o, merging entries of the same kind and form.

@@ -31,6 +31,10 @@ type Process struct {
 type Leader struct {
 	Identity string `json:"identity"` // empty if it is not known yet
 	Self     bool   `json:"self"`     // this process leads
+
+	// Error says why the latest attempt to acquire or renew the lease has failed. Identity may then be
+	// out of date.
+	Error string `json:"error,omitempty"`
 }
 
 // Overview is the state of a manager.

@@ -27,7 +27,7 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 		s.facts = []string{"! In a loop: " + o.Loop}
 	}
 	if o.hangs(now) {
-		s.facts = append(s.facts, o.whereBlocked())
+		s.facts = append(s.facts, o.hangNotes()...)
 	}
 	if o.deleted {
 		s.facts = append(s.facts, deletedFact)
@@ -74,7 +74,7 @@ func (r *Run) row(now time.Time, object string) row {
 		writes = append(writes, "and "+counted(r.DroppedWrites, "dropped write"))
 	}
 
-	result := roundedResult(r.Result)
+	result := r.withReason(roundedResult(r.Result))
 	if r.Waiting != "" {
 		// "waiting" replaces the result "done", and precedes any other result.
 		result = strings.TrimSuffix("waiting, "+result, ", done")
@@ -103,6 +103,14 @@ func (r *Run) row(now time.Time, object string) row {
 			fmt.Sprintf("and %d more runs like this one, the last at %s", r.Count-1, clock(now, r.Last)))
 	}
 	return tableRow
+}
+
+// withReason adds the reason of r's error to a result, as in "error: SecretMissing".
+func (r *Run) withReason(result string) string {
+	if r.Reason == "" {
+		return result
+	}
+	return result + ": " + plain(r.Reason)
 }
 
 // roundedResult makes a result such as "requeue after 23h59m51.307191489s" easier to read by
@@ -147,7 +155,7 @@ func folded(runs []Run) (result []Run) {
 func (r *Run) canAbsorb(next *Run) bool {
 	areRoutine := !r.Notable && !next.Notable
 	areAdjacent := next.DroppedBefore == 0 && next.Start.Sub(r.Last) < foldWithin
-	endedAlike := r.Result == next.Result && r.Error == next.Error && r.Waiting == next.Waiting
+	endedAlike := r.Result == next.Result && r.Error == next.Error && r.Reason == next.Reason && r.Waiting == next.Waiting
 	return areRoutine && areAdjacent && endedAlike && slices.Equal(r.Writes, next.Writes)
 }
 

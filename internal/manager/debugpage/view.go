@@ -20,12 +20,8 @@ const topObjects = 8 // of each controller on the overview
 
 func (o *Overview) view(now time.Time, q query, hadController bool) *document {
 	d := &document{title: "Controllers", updated: now, query: q, sections: o.summary(now, q, hadController)}
-	if l := o.Leader; l != nil {
-		who := "another process, " + cmp.Or(l.Identity, "not known yet")
-		if l.Self {
-			who = "this process, " + l.Identity
-		}
-		d.sections = append(d.sections, section{facts: []string{"Leader: " + who + "."}})
+	if o.Leader != nil {
+		d.sections = append(d.sections, section{facts: []string{"Leader: " + o.Leader.who() + "."}})
 	}
 	for _, c := range o.Controllers {
 		d.sections = append(d.sections, c.section(now, q, q.Get("q") == ""))
@@ -35,6 +31,38 @@ func (o *Overview) view(now time.Time, q query, hadController bool) *document {
 	}
 	d.sections = append(d.sections, cacheSection(now, o.Cache))
 	return d
+}
+
+func (l *Leader) who() string {
+	switch {
+	case l.Identity == "":
+		return "not known"
+	case l.Self:
+		return "this process, " + l.Identity
+	case l.Error != "":
+		return "not known, but last seen was " + l.Identity
+	}
+	return "another process, " + l.Identity
+}
+
+// notStartedFact says what a controller without workers waits for.
+func (c *Controller) notStartedFact() string {
+	switch {
+	case len(c.Unsynced) > 0:
+		return "Not started: it waits for the cache to sync for " + strings.Join(c.Unsynced, ", ") + "."
+	case c.Warm:
+		return "Not started: it has warmed up, and waits for leadership."
+	}
+	return "Not started: it waits for leadership or for the start of the manager."
+}
+
+func (c *Controller) busyWorkers() (n int) {
+	for _, o := range c.Objects {
+		if !o.RunningSince.IsZero() {
+			n++
+		}
+	}
+	return n
 }
 
 func (c *Controller) view(now time.Time, q query) *document {
@@ -49,14 +77,8 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 	by, reversed := orderOf(q)
 	s := section{title: c.Name, link: q.link(Path + c.Name), columns: objectColumns(q), reversed: reversed}
 	if c.Workers == 0 {
-		s.facts = []string{"Not started: it waits for leadership or for the start of the manager."}
+		s.facts = []string{c.notStartedFact()}
 		return s
-	}
-	busy := 0
-	for _, o := range c.Objects {
-		if !o.RunningSince.IsZero() {
-			busy++
-		}
 	}
 
 	deleted := 0
@@ -70,7 +92,7 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 		s.rows = append(s.rows, r)
 	}
 
-	queue := fmt.Sprintf("%d of %s busy. Queue: %d delayed", busy, counted(c.Workers, "worker"), c.Delayed)
+	queue := fmt.Sprintf("%d of %s busy. Queue: %d delayed", c.busyWorkers(), counted(c.Workers, "worker"), c.Delayed)
 	for _, priority := range slices.Backward(slices.Sorted(maps.Keys(c.Ready))) {
 		queue += fmt.Sprintf(", %d ready with priority %d", c.Ready[priority], priority)
 	}
@@ -118,7 +140,10 @@ func (o *Object) failed() string {
 
 // activity says what the controller is doing with o, or how the latest run ended and what follows.
 func (o *Object) activity(now time.Time) string {
-	outcome := cmp.Or(o.failed(), o.waitingState())
+	outcome := o.waitingState()
+	if result := o.failed(); result != "" {
+		outcome = o.Runs[len(o.Runs)-1].withReason(result)
+	}
 	switch {
 	case o.Loop != "":
 		return "in a loop"

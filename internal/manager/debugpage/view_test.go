@@ -172,7 +172,7 @@ func TestFactsAboutTheProcess(t *testing.T) {
 
 		got := words(page, overviewPath)
 
-		contains(t, got, "Leader: another process, not known yet.")
+		contains(t, got, "Leader: not known.")
 	})
 
 	t.Run("known leader", func(t *testing.T) {
