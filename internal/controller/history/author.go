@@ -38,6 +38,10 @@ type claim struct {
 	wokenBy    []string // the controllers whose writes led to this one; nil if it had other causes
 	sent       int64    // the value of clock when the request was sent
 	part       part
+
+	// isEmpty is set for a patch without fields. It can have produced a version only through a
+	// mutating webhook, so any better explanation wins.
+	isEmpty bool
 }
 
 // A version holds what is known about one change to an object.
@@ -97,10 +101,11 @@ func (v *version) madeBy(c claim) bool {
 
 // claimVersion tries to attribute version id to c, the write that returned it, and reports whether
 // it succeeded. It fails if an earlier claim still holds or if c cannot have produced the version;
-// either way, c was a no-op.
+// either way, c was a no-op. The claim of an empty patch yields to that of any other write.
 func claimVersion(id string, c claim) (changed bool) {
 	withVersion(id, func(v *version) {
-		changed = !v.madeBy(v.claim) && v.madeBy(c)
+		isOpen := !v.madeBy(v.claim) || v.claim.isEmpty && !c.isEmpty
+		changed = isOpen && v.madeBy(c)
 		if changed {
 			v.claim = c
 		}

@@ -82,7 +82,8 @@ func checkLoopOfManyObjects(t *testing.T, objects int, withPage bool) {
 	defer w.start()()
 	round := time.Duration(objects) * backlogRun
 
-	time.Sleep(22 * round)
+	// The objects of the initial list have a low priority, so most join the loop only after a while.
+	time.Sleep(20*time.Second + 22*round)
 
 	expect.Contains(t, "log", strings.Join(w.found(), "\n"), "the controller changes status.message of Pod")
 	requireGauge(t, "backlog", "in the loop", fmt.Sprint(objects))

@@ -196,7 +196,7 @@ func (w *window) requeues() *loop {
 // because controllers wait for one, unless only its timestamps do.
 func (w *window) noise(fields []field) *loop {
 	// In a backlog, even rare events cause one run after the other.
-	if w.runs == loopRuns && w.queued > period {
+	if w.isProlonged {
 		return nil
 	}
 	for _, f := range fields {

@@ -45,6 +45,7 @@ type window struct {
 	since, ended time.Time     // when the window began, and when its latest run ended
 	busy         time.Duration // the total duration of the runs
 	queued       time.Duration // how long the key has waited for a worker between them
+	isProlonged  bool          // that wait has let it go on after its period (see isComplete)
 	pending      []*sighting   // the events for the next run
 
 	runs int // counts all runs, which are numbered from 1, so it is also the latest run's number
@@ -172,6 +173,7 @@ func count(n *int, condition bool) {
 func (w *window) add(r *Run, now time.Time) {
 	w.runs++
 	w.busy += r.record.Took.Duration
+	w.isProlonged = w.ended.Sub(w.since) >= period
 	w.ended = now
 
 	// Decide whether the run was prompted. A timer counts as an outside cause, unless the previous run
@@ -223,6 +225,9 @@ func isUntraceable(c debugpage.Cause) bool {
 // and previous is the trend before the run that handled it.
 func (w *window) addEvent(e *sighting, controller string, previous trend) origin {
 	author := authorOf(e.id)
+	if author.isEmpty && author.controller == controller && w.repeatsOthers(e) {
+		author = claim{} // the real author is in another process, or has not got its response yet
+	}
 	o := entry(w.objects, e.target)
 
 	var from origin
@@ -266,6 +271,14 @@ func (w *window) addEvent(e *sighting, controller string, previous trend) origin
 		entry(w.fields, wholeKind).add(first, false)
 	}
 	return from
+}
+
+// repeatsOthers reports whether e sets a field to a value that somebody else has recently written.
+func (w *window) repeatsOthers(e *sighting) bool {
+	return slices.ContainsFunc(e.values, func(v value) bool {
+		t := w.fields[field{e.target, v.path}]
+		return t != nil && t.others.wrote(v)
+	})
 }
 
 // isHeartbeat reports whether e has changed timestamps and nothing else.
