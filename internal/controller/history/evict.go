@@ -10,8 +10,14 @@ const maxBytes = 16 << 20
 
 // limitBytes frees memory until the runs fit into maxBytes. The objects that have not run for the
 // longest time are reduced to their latest run, which tells their state. Whole objects are dropped
-// only if that is not enough. r.mu must be held.
-func (r *Recorder[request]) limitBytes() {
+// only if that is not enough. added is the size of the latest run. r.mu must be held.
+func (r *Recorder[request]) limitBytes(added int) {
+	// Adding up the objects takes long, so do it only if the limit may have been exceeded.
+	r.bytesAtMost += added
+	if r.bytesAtMost <= maxBytes {
+		return
+	}
+
 	for {
 		var total int
 		var idlest *object
@@ -24,6 +30,7 @@ func (r *Recorder[request]) limitBytes() {
 
 		switch {
 		case total <= maxBytes:
+			r.bytesAtMost = total
 			return
 		case idlest != nil:
 			idlest.runs.keepLatest()

@@ -50,6 +50,7 @@ type Recorder[request comparable] struct {
 	watchErrors  map[*debugpage.WatchError]bool
 	queue        any
 	workers      int
+	bytesAtMost  int // an upper bound for the size of all runs; see limitBytes
 
 	dropped, droppedFailing int // objects that had to make room, and those of them that were failing
 }
@@ -248,12 +249,13 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	o.running, o.current = false, nil
 	if r.all.Load() {
 		o.noteDeletion(run.record.Causes)
-		o.runs.add(run.entry())
+		entry := run.entry()
+		o.runs.add(entry)
 		if o.counter == nil {
 			o.counter = &runCounter{first: run.record.Start}
 		}
 		o.counter.add(now)
-		r.limitBytes()
+		r.limitBytes(entry.bytes)
 	}
 	w := o.window
 	if w == nil {
