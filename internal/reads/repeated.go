@@ -31,9 +31,6 @@ func RepeatedWith(ctx context.Context, onBypass BypassFunc) context.Context {
 	return context.WithValue(ctx, repeatedKey{}, onBypass)
 }
 
-// Repeated is RepeatedWith without a function.
-func Repeated(ctx context.Context) context.Context { return RepeatedWith(ctx, nil) }
-
 // AreRepeated reports whether ctx was derived from a context returned by RepeatedWith.
 func AreRepeated(ctx context.Context) bool { return ctx != nil && ctx.Value(repeatedKey{}) != nil }
 
