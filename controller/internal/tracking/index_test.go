@@ -117,3 +117,17 @@ func TestReadersOfIndexedAndUnknownFields(t *testing.T) {
 	expect.Equal(t, "properties after removing all notes", len(idx.notes), 0)
 	expect.Equal(t, "fields after removing all notes", len(idx.fields), 0)
 }
+
+// Removing any note of a property leaves the others, in the order of their arrival.
+func TestRemovingANoteKeepsItsNeighbors(t *testing.T) {
+	for removed := range 3 {
+		var idx index[int]
+		notes := []*note[int]{idx.addGet(0, "ns", "n"), idx.addGet(1, "ns", "n"), idx.addGet(2, "ns", "n")}
+
+		notes[removed].remove()
+		idx.addGet(3, "ns", "n")
+
+		got := idx.readersOf(&changed{Object: &metav1.ObjectMeta{Namespace: "ns", Name: "n"}})
+		expect.Equal(t, fmt.Sprint("readers without ", removed), got, slices.Delete([]int{0, 1, 2, 3}, removed, removed+1))
+	}
+}
