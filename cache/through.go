@@ -50,6 +50,7 @@ func (t *readThrough) kindFor(ctx context.Context, c *informerCache, key kindKey
 		if !k.uncached {
 			return c.ensureKind(ctx, key, target)
 		}
+		k.kept.Stop() // each read fetches new objects, so keeping them would only waste memory
 		entry, _ = t.kinds.LoadOrStore(key, k)
 	}
 	return entry.(*kind), nil

@@ -28,6 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/internal/cache/packed"
 	"github.com/wherry-dev/wherry/internal/envelope"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -90,6 +91,7 @@ func (s sourceSetup) newFixture(t *testing.T) (f *fixture, err error) {
 	}
 
 	f.Source, err = New(&s.config, example, gvk, mapping, &s.scope, Hooks{
+		Deleting:  func(*packed.Object) {},
 		Forbidden: func() { f.record("Hooks.Forbidden") },
 		Restored:  func() { f.record("Hooks.Restored") },
 	})

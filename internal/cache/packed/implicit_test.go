@@ -1,0 +1,173 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package packed
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// implicitKind returns a kind that has no dictionary yet.
+func implicitKind(t *testing.T, example runtime.Object) *Kind {
+	gvk := schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: t.Name()}
+	t.Cleanup(func() {
+		for _, key := range []dictionaryKey{{gvk, true}, {gvk, false}} {
+			delete(dictionaries.samples, key)
+			delete(dictionaries.complete, key)
+		}
+	})
+	return &Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example), Implicit: true}
+}
+
+// jsonOf returns an object with the metadata of a real cluster.
+func jsonOf(name, fields string) []byte {
+	return fmt.Appendf(nil, `{"metadata":%s,%s}`, must(json.Marshal(metadata(name))), fields)
+}
+
+func decodeAs(kind *Kind, data []byte) runtime.Object {
+	obj := reflect.New(kind.Type.Elem()).Interface().(runtime.Object)
+	must(obj, decodeJSON(data, obj)).GetObjectKind().SetGroupVersionKind(kind.GroupVersionKind)
+	return obj
+}
+
+func packJSON(kind *Kind, data []byte) *Object { return AsSent(kind, data, decodeAs(kind, data)) }
+
+// fillDictionary packs objects with the given fields until the kind has a dictionary.
+func fillDictionary(kind *Kind, fields string) {
+	for i := range 200 {
+		packJSON(kind, jsonOf(fmt.Sprint("sample", i), fields)).Compressed()
+	}
+}
+
+// Large objects are too slow to decode for each read, and text would no longer be shared by copies.
+func TestWhichImplicitObjectsArePacked(t *testing.T) {
+	items := func(count int) string { return `"value":[` + strings.Repeat(`"item",`, count) + `""]` }
+	tests := map[string]struct {
+		fields string
+		want   bool
+	}{
+		"small":           {items(1), true},
+		"below the limit": {items(maxImplicit/len(`"item",`) - 10), true},
+		"above the limit": {items(maxImplicit / len(`"item",`)), false},
+		"some text":       {`"value":["` + strings.Repeat("x", 1000) + `"]`, true},
+		"mostly text":     {`"value":["` + strings.Repeat("x", 10_000) + `"]`, false},
+	}
+	for name, tc := range tests {
+		for _, example := range []runtime.Object{&holder[[]string]{}, &unstructured.Unstructured{}} {
+			o := packJSON(implicitKind(t, example), jsonOf("a", tc.fields))
+
+			expect.Equal(t, fmt.Sprintf("%s as %T is packed", name, example), o != nil, tc.want)
+		}
+	}
+}
+
+// A kind in use takes the memory of both forms, which would be double for an incompressible object.
+func TestIncompressibleObjectStaysDecoded(t *testing.T) {
+	kind := implicitKind(t, &holder[[]byte]{})
+	fillDictionary(kind, `"value":"AAAA"`)
+	zeros, noise := make([]byte, 2000), make([]byte, 2000)
+	must(rand.NewChaCha8([32]byte{}).Read(noise))
+
+	for wantPacked, value := range map[bool][]byte{true: zeros, false: noise} {
+		data := jsonOf("a", `"value":"`+base64.StdEncoding.EncodeToString(value)+`"`)
+
+		stored := must(packJSON(kind, data).CompressedOrDecoded())
+
+		_, isPacked := stored.(*Object)
+		expect.Equal(t, "packed", isPacked, wantPacked)
+		if !isPacked {
+			expect.Equal(t, "stored object", stored, decodeAs(kind, data))
+		}
+	}
+}
+
+// A dictionary takes about 100 kB, which a kind with a few objects would never win back.
+func TestVersionsOfOneObjectMakeNoDictionary(t *testing.T) {
+	kind := implicitKind(t, &holder[int]{})
+	isCompressed := func() bool { return packJSON(kind, jsonOf("a", `"value":1`)).Compressed().dictionary != nil }
+
+	for range 500 {
+		expect.Equal(t, "compressed while it is alone", isCompressed(), false)
+	}
+	fillDictionary(kind, `"value":1`)
+	expect.Equal(t, "compressed among many", isCompressed(), true)
+}
+
+// Implicit kinds are decoded straight from a pooled buffer, so no part of them may point into it.
+func TestImplicitObjectKeepsNoPartOfItsBuffer(t *testing.T) {
+	type rawValues struct {
+		Extension runtime.RawExtension
+		Message   json.RawMessage
+		Text      string
+	}
+	fields := func(n int) string {
+		return fmt.Sprintf(`"value":{"Extension":{"a": %d},"Message":[%[1]d],"Text":"%[1]d"}`, n)
+	}
+	kind := implicitKind(t, &holder[rawValues]{})
+	fillDictionary(kind, fields(0))
+
+	var first, second holder[rawValues]
+	expect.ErrorIs(t, "DecodeInto", packJSON(kind, jsonOf("a", fields(1))).Compressed().DecodeInto(&first), nil)
+	expect.ErrorIs(t, "DecodeInto", packJSON(kind, jsonOf("b", fields(2))).Compressed().DecodeInto(&second), nil)
+
+	expect.Equal[runtime.Object](t, "first object", &first, decodeAs(kind, jsonOf("a", fields(1))))
+}
+
+// An unstructured object reads back exactly, and a selector needs no decompression to judge it.
+func TestUnstructuredAsSent(t *testing.T) {
+	const fields = `"spec":{"big":9007199254740993,"float":2.0,"null":null,"empty":{},"none":[],"text":"<\u00e9>"}`
+	kind := implicitKind(t, &unstructured.Unstructured{})
+	fillDictionary(kind, fields)
+
+	for _, stripped := range []bool{false, true} {
+		data := jsonOf("a", fields)
+		want := decodeAs(kind, data).(*unstructured.Unstructured)
+		if stripped {
+			want.SetManagedFields(nil)
+		}
+
+		o := AsSent(kind, data, want).Compressed()
+
+		var got unstructured.Unstructured
+		expect.ErrorIs(t, "DecodeInto", o.DecodeInto(&got), nil)
+		expect.Equal(t, "object", &got, want)
+		expect.Equal(t, "owners", o.GetOwnerReferences(), want.GetOwnerReferences())
+		expect.Equal(t, "annotations", o.GetAnnotations(), want.GetAnnotations())
+		expect.Equal(t, "generation", o.GetGeneration(), want.GetGeneration())
+		expect.Equal(t, "managedFields", len(o.GetManagedFields()), len(want.GetManagedFields()))
+
+		expect.Equal(t, "compressed", o.dictionary != nil, true)
+		clear(o.data[o.plain+2:]) // everything compressed, apart from its length
+		expect.Equal(t, "labels", o.GetLabels(), want.GetLabels())
+		expect.Equal(t, "UID", o.GetUID(), want.GetUID())
+	}
+}
+
+// ownTime inherits UnmarshalCBOR, which must not hide its own UnmarshalJSON.
+type ownTime struct{ metav1.Time }
+
+func (*ownTime) UnmarshalJSON([]byte) error { return nil }
+
+func TestHasOwnDecoder(t *testing.T) {
+	for example, want := range map[runtime.Object]bool{
+		&custom{}:                      false,
+		&holder[json.RawMessage]{}:     false,
+		&holder[[]jsonRetainer]{}:      true,
+		&holder[map[string]*ownTime]{}: true,
+	} {
+		expect.Equal(t, fmt.Sprintf("%T", example), HasOwnDecoder(reflect.TypeOf(example)), want)
+	}
+}
