@@ -17,7 +17,7 @@ import (
 
 // bytesPerBucketEntry is how many bytes can be decoded in about the time that it takes to fetch one
 // object of a bucket.
-const bytesPerBucketEntry = 16
+const bytesPerBucketEntry = 64
 
 // An intersection tells, for each packed candidate of a query, whether it was found in a bucket.
 type intersection map[*packed.Object]bool
@@ -32,7 +32,7 @@ func (s *Store) withIntersections(q *Query, candidates []any) (*Query, error) {
 	bytesToDecode := 0
 	for _, obj := range candidates {
 		if o, isPacked := obj.(*packed.Object); isPacked {
-			bytesToDecode += o.Size()
+			bytesToDecode += costOfIndexFunction(o)
 		}
 	}
 	if bytesToDecode == 0 {
@@ -58,6 +58,15 @@ func (s *Store) withIntersections(q *Query, candidates []any) (*Query, error) {
 		prepared.fields[i].inBucket = intersect(candidates, members)
 	}
 	return &prepared, nil
+}
+
+// costOfIndexFunction estimates the time that it takes to call an index function for o, in bytes to
+// decode. That is little if o is decoded already, as the results of a frequent List are.
+func costOfIndexFunction(o *packed.Object) int {
+	if o.AlreadyDecoded() != nil {
+		return bytesPerBucketEntry
+	}
+	return o.Size()
 }
 
 func intersect(candidates, members []any) intersection {

@@ -5,6 +5,7 @@ package store
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 
 	"github.com/wherry-dev/wherry/client"
@@ -33,9 +34,58 @@ func newTwoFieldsFixture(t *testing.T, withFirst, withSecond int) *twoFieldsFixt
 
 	for i := range 100 {
 		set := fmt.Sprintf("role=web,first=%t,second=%t", i < withFirst, i < withSecond)
-		f.put(must(packed.Of(configMapKind, configMap(fmt.Sprint("a/", i), set))))
+		f.put(packedOfSize(fmt.Sprint("a/", i), set, 1000))
 	}
+	runtime.GC() // drops the objects that were decoded for the indexes
 	return f
+}
+
+// packedOfSize returns a packed ConfigMap with slightly more than size bytes.
+func packedOfSize(key, values string, size int) *packed.Object {
+	obj := configMap(key, values)
+	obj.BinaryData = map[string][]byte{"padding": make([]byte, size)}
+	return must(packed.Of(configMapKind, obj))
+}
+
+// Decoding the pods of one node is cheaper than fetching all pods that are running.
+func TestListByNodeFetchesNoHugeBucket(t *testing.T) {
+	const pods, onNode, podSize = 2000, 10, 5000
+	f := newTwoFieldsFixture(t, 0, 0)
+	for i := range pods {
+		f.put(packedOfSize(fmt.Sprint("b/", i), fmt.Sprintf("first=node%d,second=Running", i/onNode), podSize))
+	}
+
+	for fields, want := range map[string]int{"first=node1,second=Running": onNode, "first=node1,second!=Running": 0} {
+		must(f.listKeys(selectors{fields: fields})) // learns the size of the bucket
+		runtime.GC()
+
+		found := must(f.listKeys(selectors{fields: fields}))
+
+		expect.Equal(t, fields+": objects found", len(found), want)
+		expect.Equal(t, fields+": fetched objects", f.indexer.fetched, onNode)
+	}
+}
+
+// The results of a frequent List stay decoded, so checking their fields justifies no other bucket.
+func TestDecodedCandidatesJustifyNoBucket(t *testing.T) {
+	const objects, withLabel, size = 1000, 50, 5000
+	f := newTwoFieldsFixture(t, 0, 0)
+	var results []any
+	for i := range objects {
+		o := packedOfSize(fmt.Sprint("b/", i), fmt.Sprintf("rare=%t,first=wide", i < withLabel), size)
+		f.put(o)
+		if i < withLabel {
+			results = append(results, must(Decoded(o)))
+		}
+	}
+	list := selectors{labels: "rare=true", fields: "first=wide"}
+	must(f.listKeys(list)) // learns the size of the bucket
+
+	found := must(f.listKeys(list))
+
+	expect.Equal(t, "objects found", len(found), withLabel)
+	expect.Equal(t, "fetched objects", f.indexer.fetched, withLabel)
+	runtime.KeepAlive(results)
 }
 
 // A List by indexed fields decodes no object, whichever bucket is smaller.
