@@ -14,7 +14,7 @@ var busyTable = replayedTable{
 		{flag: "shared pods", title: "List of 5,000 pods without a copy"},
 		{flag: "shared nodes", title: "List of 500 Nodes without a copy"},
 		{flag: "large", title: "repeated Get of a ConfigMap of 200 kB"},
-		{flag: "app", title: "repeated Get of a packed custom resource", packAllKinds: true},
+		{flag: "app", title: "repeated Get of a packed custom resource"},
 		{flag: "nodes", title: "List of 500 Nodes"},
 		{flag: "in", title: "List of 20 in 5,000 pods by a label with in"},
 		{flag: "owns", title: "pod event, with Owns"},
@@ -29,7 +29,7 @@ var appEventsTable = replayedTable{
 	newReplay: newAppReplay,
 	units:     busyTable.units,
 	cases: []replayedCase{
-		{flag: "app events", title: "custom resource event, with predicate", remedy: packed},
-		{flag: "unstructured events", title: "unstructured event, with predicate", remedy: packed},
+		{flag: "app events", title: "custom resource event, with predicate", remedy: notPacked},
+		{flag: "unstructured events", title: "unstructured event, with predicate", remedy: notPacked},
 	},
 }

@@ -18,7 +18,7 @@ func measureUnstructured(b *bench) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return measureBothWays(b, c, "unstructured custom resource", packed, "-unstructured")
+	return measureBothWays(b, c, "unstructured custom resource", "-unstructured")
 }
 
 // measureFillWithHandler measures a cache of Apps that also passes each App to an event handler.
@@ -27,7 +27,7 @@ func measureFillWithHandler(b *bench) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return measureBothWays(b, c, "custom resource with a handler", packed, "-apps", "-handler")
+	return measureBothWays(b, c, "custom resource with a handler", "-apps", "-handler")
 }
 
 // measureCRDs measures a cache of typed CustomResourceDefinitions.
@@ -44,22 +44,22 @@ func measureCRDs(b *bench, c *cluster) ([]result, error) {
 		return nil, err
 	}
 
-	return measureBothWays(b, c, "CustomResourceDefinition", notPacked, "-crds")
+	return measureBothWays(b, c, "CustomResourceDefinition", "-crds")
 }
 
 // measureBothWays measures the cache for one kind, by running programs/reads with args. Wherry can
-// store a kind either packed (encoded) or decoded, so it runs twice: with its default, and with the
-// setting in other. Both are compared with the same controller-runtime runs.
-func measureBothWays(b *bench, c *cluster, title string, other *remedy, args ...string) ([]result, error) {
+// store a kind either packed (encoded) or decoded, so it runs twice: with its default, and without
+// packing. Both are compared with the same controller-runtime runs.
+func measureBothWays(b *bench, c *cluster, title string, args ...string) ([]result, error) {
 	ours := &program{name: "reads", lib: compat, args: args}
 	theirs := &program{name: "reads", lib: upstream, args: args}
-	changed := &program{name: "reads", lib: compat, args: slices.Concat(args, other.args)}
+	changed := &program{name: "reads", lib: compat, args: slices.Concat(args, notPacked.args)}
 	if err := runInTurns(b, c, ours, theirs, changed); err != nil {
 		return nil, err
 	}
 
 	return slices.Concat(
 		compare(title, ours.runs, theirs.runs),
-		compare(title+", "+other.title, changed.runs, theirs.runs),
+		compare(title+", "+notPacked.title, changed.runs, theirs.runs),
 	), nil
 }

@@ -35,7 +35,7 @@ func measureCache(b *bench) (results []result, err error) {
 		{"pod, both without managedFields", 3, []string{"-strip"}, []string{"-strip"}},
 		{"pod, not packed", 3, []string{`-options={"DefaultPacked": false}`}, nil},
 		{"custom resource", 3, []string{"-apps"}, []string{"-apps"}},
-		{"custom resource, packed", 3, []string{"-apps", `-options={"DefaultPacked": true}`}, []string{"-apps"}},
+		{"custom resource, not packed", 3, []string{"-apps", `-options={"DefaultPacked": false}`}, []string{"-apps"}},
 	} {
 		more, err := inTurns(way.name, min(b.rounds, way.rounds), side{compat, way.ours}, side{upstream, way.theirs}, read)
 		if err != nil {

@@ -9,7 +9,6 @@ import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 const fewerCollections = "GOGC=400"
 
 var (
-	packed       = &remedy{title: "packed", args: []string{`-options={"DefaultPacked": true}`}}
 	notPacked    = &remedy{title: "not packed", args: []string{`-options={"DefaultPacked": false}`}}
 	collectsLess = &remedy{title: fewerCollections, env: []string{fewerCollections}}
 )

@@ -70,16 +70,7 @@ func (s style) measure(b *bench) ([]result, error) {
 	if err := s.run(b, b.resources, min(b.rounds, leastPairs), theirs, ours); err != nil {
 		return nil, err
 	}
-
-	packed := &operator{lib: compat}
-	packAllKinds := []string{"-cache", `{"DefaultPacked": true}`}
-	if err := s.restartOnly(b, b.resources, min(b.rounds, 3), packAllKinds, packed); err != nil {
-		return nil, err
-	}
-	return slices.Concat(
-		ours.compare("hand-written", theirs),
-		compare("hand-written with DefaultPacked: restart", packed.restart, theirs.restart),
-	), nil
+	return ours.compare("hand-written", theirs), nil
 }
 
 // measureWasteful runs a single round with fewer resources, with and without SkipUnchangedWrites.
@@ -112,14 +103,12 @@ func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
 	return restartInTurns(rounds, operators...)
 }
 
-// restartOnly measures restarts with additional arguments, in a cluster whose objects already
-// exist.
-func (s style) restartOnly(b *bench, apps, rounds int, args []string, operators ...*operator) error {
+// restartOnly measures restarts in a cluster whose objects already exist.
+func (s style) restartOnly(b *bench, apps, rounds int, operators ...*operator) error {
 	for _, o := range operators {
 		if err := s.prepare(b, apps, o); err != nil {
 			return err
 		}
-		o.args = append(o.args, args...)
 	}
 	for range rounds {
 		for _, o := range operators {

@@ -100,11 +100,11 @@ func measureSmallCluster(b *bench) ([]result, error) {
 	p, rounds := newProjects(), min(b.rounds, 3)
 
 	// This run isn't reported. It only creates the children for the restarts that follow.
-	err := comparesFirst.restartOnly(b, fewResources, 1, nil, &operator{lib: compat})
+	err := comparesFirst.restartOnly(b, fewResources, 1, &operator{lib: compat})
 	if err != nil {
 		return nil, err
 	}
-	err = comparesFirst.restartOnly(b, fewResources, rounds, nil, p.theirs, p.migrated)
+	err = comparesFirst.restartOnly(b, fewResources, rounds, p.theirs, p.migrated)
 	if err != nil {
 		return nil, err
 	}

@@ -21,10 +21,9 @@ type replayedTable struct {
 
 // A replayedCase is a line of a replayedTable.
 type replayedCase struct {
-	flag         string // the value of -case for programs/busy
-	title        string
-	packAllKinds bool    // Wherry runs with DefaultPacked
-	remedy       *remedy // adds a second line, if it is set
+	flag   string // the value of -case for programs/busy
+	title  string
+	remedy *remedy // adds a second line, if it is set
 }
 
 // A remedy is a setting with which a user could tune Wherry for a case. The case is measured again
@@ -63,9 +62,6 @@ func (t replayedTable) measure(b *bench) (results []result, err error) {
 func (line replayedCase) measure(b *bench, c *cluster, server string) ([]result, error) {
 	args := []string{"-server", server, "-case", line.flag}
 	ours, theirs := &program{name: "busy", lib: compat, args: args}, &program{name: "busy", lib: upstream, args: args}
-	if line.packAllKinds {
-		ours.args = slices.Concat(args, packed.args)
-	}
 
 	if line.remedy == nil {
 		if err := runInTurns(b, c, ours, theirs); err != nil {

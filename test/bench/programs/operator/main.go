@@ -63,7 +63,6 @@ func run() error {
 	flag.StringVar(&m.profiles, "profiles", "",
 		"write profiles up to the first report to `NAME`.cpu and NAME.heap")
 	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(clientCache))
-	flag.Func("cache", "cache.Options as JSON", probe.Setter(&options.Cache))
 	flag.Parse()
 
 	configure(&options)
