@@ -59,8 +59,9 @@ func AsSent(kind *Kind, data []byte, obj runtime.Object) *Object {
 		return nil
 	}
 
-	// Copies of a decoded object share its text, whereas each decoding allocates all of it again.
-	if kind.Implicit && isMostlyText(obj, len(data)) {
+	// Copies of a decoded object share its text, whereas each decoding allocates all of it again. The
+	// limit is lower than that of IsMostlyText, because escapes inflate the JSON of a text.
+	if kind.Implicit && hasText(obj, len(data), len(data)/2) {
 		return nil
 	}
 

@@ -62,7 +62,8 @@ func TestWhichImplicitObjectsArePacked(t *testing.T) {
 		"small":           {items(1), true},
 		"below the limit": {items(maxImplicit/len(`"item",`) - 10), true},
 		"above the limit": {items(maxImplicit / len(`"item",`)), false},
-		"some text":       {`"value":["` + strings.Repeat("x", 1000) + `"]`, true},
+		"some text":       {`"value":["` + strings.Repeat("x", 500) + `"]`, true},
+		"escaped text":    {`"value":["` + strings.Repeat(`\"word\": `, 1000) + `"]`, false},
 		"mostly text":     {`"value":["` + strings.Repeat("x", 10_000) + `"]`, false},
 	}
 	for name, tc := range tests {
