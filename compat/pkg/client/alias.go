@@ -92,16 +92,16 @@ type ListOption = client.ListOption
 // ListOptions are the options of List.
 type ListOptions = client.ListOptions
 
-// MatchingFields selects objects whose fields have these values and replaces earlier field selectors, except in DeleteAllOf.
+// MatchingFields selects objects whose fields have these values.
 type MatchingFields = client.MatchingFields
 
-// MatchingFieldsSelector selects by a field selector and replaces earlier field selectors, except in DeleteAllOf.
+// MatchingFieldsSelector selects by a field selector.
 type MatchingFieldsSelector = client.MatchingFieldsSelector
 
 // MatchingLabels selects objects that have all these labels with these values.
 type MatchingLabels = client.MatchingLabels
 
-// MatchingLabelsSelector selects by a label selector and replaces earlier label selectors.
+// MatchingLabelsSelector selects by a label selector.
 type MatchingLabelsSelector = client.MatchingLabelsSelector
 
 // MergeFromOption is an option of MergeFromWithOptions and StrategicMergeFrom.
