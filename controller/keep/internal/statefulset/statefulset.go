@@ -43,6 +43,9 @@ type PVCFields struct {
 	// OfAnotherOwner is set by the caller if the PVC's labels mark it as a child of an owner other
 	// than the StatefulSet's.
 	OfAnotherOwner bool `json:"-"`
+
+	// HasOurRequest is set by the caller if the PVC's request comes from an earlier [Resize].
+	HasOurRequest bool `json:"-"`
 }
 
 // Size returns the requested storage.
