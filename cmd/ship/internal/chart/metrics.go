@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -16,20 +17,46 @@ import (
 )
 
 // metricsService returns the name of the Service for the operator's metrics, and the index of its
-// port for them. The name is empty if no Service selects the operator's pods at that port.
+// port for them. The name is empty if there is no such Service.
 func (in *installer) metricsService() (name string, portIndex int) {
-	// The metrics server's own port comes first. If no Service has it, the port named https may be
-	// that of a proxy in front of the server, or one that the chart's values turn on.
-	_, ownPort, _ := net.SplitHostPort(cmp.Or(flagValue(in.container, addressFlag), ":8080"))
-	for _, wanted := range []string{ownPort, in.portNumber(intstr.FromString("https"))} {
-		for _, service := range in.operatorServices() {
-			i := slices.IndexFunc(service.Spec.Ports, func(port corev1.ServicePort) bool {
-				target := cmp.Or(port.TargetPort, intstr.FromInt32(port.Port))
-				return wanted != "" && in.portNumber(target) == wanted && !in.isWebhookPort(service.Name, port.Port)
-			})
-			if i >= 0 {
-				return service.Name, i
-			}
+	for _, wanted := range in.metricsPorts() {
+		name, portIndex = in.findServicePort(func(_, target string) bool { return wanted != "" && target == wanted })
+		if name != "" {
+			return name, portIndex
+		}
+	}
+
+	// The address may be set in the code or through a variable, so that only a name tells.
+	return in.findServicePort(func(service, _ string) bool { return strings.HasSuffix(service, "metrics-service") })
+}
+
+// metricsPorts returns the numbers of the pod's ports that may serve the metrics, the likeliest first.
+func (in *installer) metricsPorts() []string {
+	address := flagValue(in.container, addressFlag)
+	host, port, _ := net.SplitHostPort(address)
+	if port != "" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return []string{port} // a port named https then serves something else
+	}
+
+	// The port named https may be that of a proxy in front of the server, or one that the chart's values
+	// turn on.
+	https := in.portNumber(intstr.FromString("https"))
+	if address == "" {
+		return []string{"8080", https}
+	}
+	return []string{port, https}
+}
+
+// findServicePort returns the first Service of the operator, and the index of its first port, that
+// matches and is not for a webhook. target is the number of the pod's port.
+func (in *installer) findServicePort(matches func(service, target string) bool) (name string, portIndex int) {
+	for _, service := range in.operatorServices() {
+		i := slices.IndexFunc(service.Spec.Ports, func(port corev1.ServicePort) bool {
+			target := cmp.Or(port.TargetPort, intstr.FromInt32(port.Port))
+			return matches(service.Name, in.portNumber(target)) && !in.isWebhookPort(service.Name, port.Port)
+		})
+		if i >= 0 {
+			return service.Name, i
 		}
 	}
 	return "", 0

@@ -64,9 +64,29 @@ kind: ValidatingWebhookConfiguration
 metadata: {name: other}
 webhooks: [{name: a.acme.io, clientConfig: {service: {name: hooks, namespace: backup-system, port: 8443}}}]`
 	chart := newChart(t, webhook, operatorYAML(t,
-		edit{from: "backup-metrics-service", to: "hooks"}, edit{from: "address=:8443", to: "address=:8080"}))
+		edit{from: "backup-metrics-service", to: "hooks"}, edit{from: "address=:8443", to: "address=127.0.0.1:8080"}))
 
 	_, err := chart.tryRender(t, "prometheus: {enabled: true}")
 	wantErrorWith(t, err, "needs a Service that selects the operator's pods")
 	expect.Equal(t, "the webhook's Service stays", chart.render(t, "metrics: {enabled: false}")["Service no/hooks"] != nil, true)
+}
+
+// The metrics are served directly at another port, so the port named https is for something else.
+func TestDisabledMetricsKeepAnotherServiceOfTheOperator(t *testing.T) {
+	t.Parallel()
+	chart := newChart(t, operatorYAML(t,
+		edit{from: "backup-metrics-service", to: "api"}, edit{from: "address=:8443", to: "address=:8080"}))
+
+	expect.Equal(t, "the Service stays", chart.render(t, "metrics: {enabled: false}")["Service no/api"] != nil, true)
+}
+
+// Kubebuilder's Deployment declares no ports, so nothing but the name is left if the flag shows none.
+func TestMetricsServiceIsFoundByNameIfThePortIsUnknown(t *testing.T) {
+	t.Parallel()
+	chart := newChart(t, operatorYAML(t,
+		edit{from: "address=:8443", to: "address=$(METRICS_ADDRESS)"},
+		edit{from: "{name: https, containerPort: 8443}, ", to: ""},
+		edit{from: "targetPort: https", to: "targetPort: 8443"}))
+
+	chart.render(t, "prometheus: {enabled: true}").wantFields(t, monitor, "spec.endpoints", "port: https")
 }
