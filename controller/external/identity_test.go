@@ -165,3 +165,18 @@ func TestFieldOfTypeAnyKeepsItsType(t *testing.T) {
 		expect.Equal(f, "updates", provider.updates, 1)
 	})
 }
+
+// Where IDs are case-sensitive, as names and short random IDs often are, a copy can differ only in case.
+func TestIDsThatDifferInCaseAreTwoResources(t *testing.T) {
+	withRole(t, func(r *roleReconciler) { r.Password, r.SentVersion = nil, nil }, func(f *fixture, server *roleServer) {
+		server.roles["a0x"] = Role{ID: "a0x", Key: "berlin/shop/one", Cluster: clusterUID}
+		f.reconcile("Reconciled")
+		sleepPastCreateWait()
+
+		server.roles["a0X"] = Role{ID: "a0X", Key: "berlin/shop/one", Cluster: clusterUID}
+		expect.Equal(f, "the reason with a copy", f.step().Reason, "Duplicate")
+		f.deleteThing()
+		expect.Equal(f, "the reason of the deletion", f.step().Reason, "Duplicate")
+		expect.Equal(f, "roles", server.ids(), []string{"a0X", "a0x"})
+	})
+}
