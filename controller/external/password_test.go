@@ -309,6 +309,17 @@ func TestPasswordOfAnotherObjectIsLeftAlone(t *testing.T) {
 	})
 }
 
+// A Secret without a namespace cannot be read, so with a finalizer, the object could never be deleted.
+func TestPasswordRefusesAClusterScopedKind(t *testing.T) {
+	withRole(t, func(r *roleReconciler) { r.Secret = nil }, func(f *fixture, server *roleServer) {
+		f.thing = &Thing{Name: "global"}
+		f.must(f.client.Create(f.Context(), f.thing))
+		expect.Contains(f, "message", f.reconcile("NotConfigured"), "WriteOnly")
+		expect.Equal(f, "finalizers", len(f.thing.Finalizers), 0)
+		expect.Equal(f, "roles", server.ids(), nil)
+	})
+}
+
 // The wrong server's empty lookup must not cost the password of the resource in the right one.
 func TestPasswordSurvivesAnotherServer(t *testing.T) {
 	withRole(t, nil, func(f *fixture, server *roleServer) {
