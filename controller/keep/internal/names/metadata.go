@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/wherry-dev/wherry/controller/internal/creation"
 	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
@@ -68,7 +69,7 @@ const (
 	GiveUpAnnotation = domain + "/give-up"
 )
 
-const externalPrefix = "external." + domain + "/"
+const externalPrefix = creation.AnnotationPrefix
 
 // ResourceAnnotation returns the key of the annotation in which External records that it has found
 // the resource of a condition. The type of a condition can have a prefix of its own. The value is
@@ -79,12 +80,7 @@ const externalPrefix = "external." + domain + "/"
 // OBJECT is a [ShortHash] of the object's group, kind, namespace and name. PLACE is one of
 // External.Place, if that is set. REST is ignored but preserved, because older objects list their
 // finalizers there.
-func ResourceAnnotation(condition string) string {
-	if prefix, name, hasPrefix := strings.Cut(condition, "/"); hasPrefix {
-		return prefix + "." + externalPrefix + name
-	}
-	return externalPrefix + condition
-}
+func ResourceAnnotation(condition string) string { return creation.Annotation(condition) }
 
 // Disowned is the value of a ResourceAnnotation with which a person has given up the resource for good.
 const Disowned = "forget"
