@@ -341,9 +341,13 @@ var errWrongPassword = errors.New("password authentication failed")
 type loginChecker struct {
 	client.Client
 	server *roleServer
+	err    error // of each login
 }
 
 func (r *loginChecker) logIn(_ context.Context, role *Role, password []byte) error {
+	if r.err != nil {
+		return r.err
+	}
 	if r.server.roles[role.ID].Password != string(password) {
 		return errWrongPassword
 	}
@@ -358,12 +362,13 @@ func (r *loginChecker) setStatus(ctx context.Context, thing *Thing, role *Role) 
 	if err := r.Get(ctx, name, &secret); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	err := r.logIn(ctx, role, secret.Data["password"])
-	if errors.Is(err, errWrongPassword) {
+	switch err := r.logIn(ctx, role, secret.Data["password"]); {
+	case errors.Is(err, errWrongPassword):
 		thing.Status.PasswordVersion = "refused"
-		return nil
+	case err != nil:
+		return keep.Stalled("LoginFailed", "%w", err)
 	}
-	return err
+	return nil
 }
 
 // ignoringUpdates accepts each update, but changes nothing.
@@ -387,5 +392,19 @@ func TestFailedLoginHasThePasswordSentAgain(t *testing.T) {
 		f.reconcile("Reconciled")
 		expect.Equal(f, "password", server.roles["1"].Password, f.password())
 		expect.Equal(f, "updates", server.updates, 1)
+	})
+}
+
+// An update may be the only cure for a login that fails for another reason than the password.
+func TestFailedLoginHoldsNoUpdateBack(t *testing.T) {
+	checker := &loginChecker{}
+	withRole(t, func(r *roleReconciler) { r.SetStatus = checker.setStatus }, func(f *fixture, server *roleServer) {
+		checker.Client, checker.server = f.client, server
+		f.reconcile("Reconciled")
+
+		checker.err = errors.New("the role is not permitted to log in")
+		f.setSecret("one-password", "password", "changed")
+		f.reconcile("LoginFailed")
+		expect.Equal(f, "password", server.roles["1"].Password, "changed")
 	})
 }
