@@ -117,6 +117,53 @@ func TestLoopOfMoreObjectsThanThePageKeeps(t *testing.T) {
 	})
 }
 
+// Work that would be over in a second takes much longer in a backlog, but it is still no loop.
+func TestPhasesInABacklogAreNoLoop(t *testing.T) {
+	const lastPhase = 20
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.addPodController(func(ctx context.Context, pod *corev1.Pod) (reconcile.Result, error) {
+			phase := pod.Annotations["phase"]
+			if len(phase) == lastPhase {
+				return reconcile.Result{}, nil
+			}
+			pod.Annotations = map[string]string{"phase": phase + "x"}
+			return reconcile.Result{}, w.GetClient().Update(ctx, pod)
+		})
+		defer w.start()()
+
+		// Objects of the initial list would have a low priority, and run one after the other.
+		time.Sleep(time.Second)
+		w.putPods(30)
+		time.Sleep(30 * time.Second)
+
+		expect.Equal(t, "phase", len(w.podField("pod-0", "metadata.annotations.phase")), lastPhase)
+		expect.Equal(t, "warnings", w.found(), nil)
+	})
+}
+
+// A client asks for something every three seconds, and the controller removes the request. In a
+// backlog, every run finds a request or its removal, which looks like a fight.
+func TestRareRequestsInABacklogAreNoLoop(t *testing.T) {
+	const objects = 100
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.putPods(objects)
+		w.every(3*time.Second/objects, func(i int) { w.editPod(fmt.Sprint("pod-", i%objects), "status.message", "requested") })
+		w.addPodController(func(ctx context.Context, pod *corev1.Pod) (reconcile.Result, error) {
+			if pod.Status.Message != "requested" {
+				return reconcile.Result{}, nil
+			}
+			return w.writeMessage(ctx, pod, "done")
+		})
+		defer w.start()()
+
+		time.Sleep(time.Minute)
+
+		expect.Equal(t, "warnings", w.found(), nil)
+	})
+}
+
 // A worker that is always busy is not in a loop if others, or timers, keep it busy.
 func TestBacklogIsNoLoop(t *testing.T) {
 	const objects = 40

@@ -19,7 +19,8 @@
 //
 // A controller that writes ever new objects, or follows what others change, makes
 // progress. What can be either, such as a number that rises in each run, is a loop
-// after a thousand runs.
+// after a thousand runs. For an object that waits long for a worker, that includes any field that
+// keeps getting new values, and any conflict with a writer outside the process.
 //
 // To look for a loop, a Recorder compares the old and the new object in the events of a key that
 // runs often. For a large object that keeps changing, such as an EndpointSlice, an event can then

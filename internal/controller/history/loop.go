@@ -128,11 +128,16 @@ func (w *window) contest(fields []field) *loop {
 		// If both sides seem to write the same values, there is only one writer.
 		if w.often(t.own.changes) && w.often(t.others.changes) && 2*t.own.repeats >= t.own.changes && 4*t.shared < t.own.changes {
 			// Values that are always new can be requests that the controller takes.
-			return &loop{reason: contested, kind: f.kind, object: f.name, fields: f.path, other: t.by, doubtful: 2*t.others.repeats < t.others.changes}
+			mayBeRequests := 2*t.others.repeats < t.others.changes || w.mayBeRare(t.by)
+			return &loop{reason: contested, kind: f.kind, object: f.name, fields: f.path, other: t.by, doubtful: mayBeRequests}
 		}
 	}
 	return nil
 }
+
+// mayBeRare reports whether the changes of another writer may only seem to follow each run, because
+// the key waits so long for a worker. writer is empty unless it is a controller of this process.
+func (w *window) mayBeRare(writer string) bool { return w.isProlonged && writer == "" }
 
 // churn finds objects that are created again and again.
 func (w *window) churn() *loop {
@@ -141,7 +146,7 @@ func (w *window) churn() *loop {
 	}
 	for name, o := range w.objects {
 		if w.often(min(o.created, o.othersDeleted)) || w.often(min(o.deleted, o.othersCreated)) {
-			return &loop{reason: contestedObject, kind: name.kind, object: name.name, other: o.by}
+			return &loop{reason: contestedObject, kind: name.kind, object: name.name, other: o.by, doubtful: w.mayBeRare(o.by)}
 		}
 	}
 	if 2*w.grew >= w.runs && w.deleted == 0 {
@@ -168,7 +173,8 @@ func (w *window) echo(fields []field, why reason) (l *loop) {
 		case l == nil:
 			l = &loop{reason: why, kind: f.kind, object: f.name, fields: f.path, other: t.by, reorders: t.reorders()}
 			reportsSteps := steps && inStatus(f.path)
-			canEnd := steps || !restless || why == ring
+			// In a backlog, even a few quick steps outlast a period.
+			canEnd := steps || !restless || why == ring || w.isProlonged
 			makesProgress := t.advances() && canEnd
 			l.doubtful = reportsSteps || makesProgress
 		case f.target == target{l.kind, l.object} && len(l.fields) < maxPath:
