@@ -20,4 +20,7 @@
 //     event, and so does a change of the object.
 //   - The count of a repeated event of events.k8s.io is sent when it reaches 2, then every 30
 //     minutes, and when the repeats end.
+//
+// Thousands of events that are queued for a slow API server can exceed the memory limit of a new
+// project's pod.
 package recorder

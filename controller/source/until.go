@@ -24,6 +24,14 @@ import (
 // Keys that are already queued are still reconciled. The informer stays in the
 // cache until cache.Informers.RemoveInformer is called. If ctx has already
 // ended, the source starts but delivers nothing.
+//
+// Wrap each watch of a cluster that can stop before the controller does, and cancel ctx when you
+// stop the cluster. Otherwise the controller may log an error, keep the cluster's cache in memory,
+// or fail to start in its next leadership term.
+//
+// The log message "An EventSource has ended, the controller continues without it" means that the
+// cache or informer of a watch has stopped, so the controller has dropped the watch. If the watch
+// was meant to end, wrap it in Until. Otherwise, pass Watch a source of a running cache.
 func Until[request comparable](ctx context.Context, src TypedSource[request]) TypedSyncingSource[request] {
 	u := &baseSource[request]{}
 	u.expired = func() bool { return !apiutil.IsNil(ctx) && ctx.Err() != nil || sources.IsExpired(src) }

@@ -55,6 +55,9 @@ type Environment struct {
 	ControlPlane ControlPlane
 
 	// Scheme is the default of CRDInstallOptions.Scheme. If it is nil, Start sets it to apiutil.DefaultScheme.
+	//
+	// To test a CRD with convertible Go types without serving its conversion webhook, leave those
+	// types out of the scheme, so that the server converts nothing but apiVersion.
 	Scheme *runtime.Scheme
 
 	// Config is the config of a client with all permissions. Start sets it. If it is set before and there is an existing cluster,

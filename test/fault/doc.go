@@ -62,6 +62,10 @@
 // names and addresses are not compared. Values that differ between runs without a fault
 // are random: they must be equal to each other, stay or change as they do in those runs.
 //
+// The test also fails if a reconcile uses a type that is not in the scenario's scheme. If the
+// scenario calls an outside system, it fails when a deleted object still carries one of the
+// controllers' finalizers after the last step.
+//
 // If a step never ends, the report begins with the fields outside a status that the controllers
 // keep rewriting. For a child with the rule keep.Replace, a report names the field that has changed
 // instead of the hash in wherry.dev/applied. An entry in Ignore for that field also covers its

@@ -30,4 +30,12 @@
 //
 // A missing webhook configuration or CRD does not prevent a replica from becoming ready. The
 // replica starts without it and injects the CA once the object is created.
+//
+// Until then, it logs "A target for the webhook CA bundle does not exist yet". This is harmless if
+// the operator has only validators, which do not need the missing MutatingWebhookConfiguration.
+//
+// # A webhook that checks Secrets
+//
+// Exempt the certificate's Secret from such a webhook. Otherwise, the first replica cannot create
+// that Secret, because the API server would have to call a webhook that has no certificate yet.
 package certs

@@ -29,4 +29,21 @@
 // Two kinds of real loops are not found. One is a controller that keeps replacing pods after they
 // have run. The other is any loop in which events cause the reconciles, if the controller has
 // UsePriorityQueue: false.
+//
+// If many objects are in a loop and slow each other down, the report comes after about 15 runs of
+// each, or after a thousand if the runs could be progress or answers to another client.
+//
+// # Limits
+//
+// The record of each controller takes at most 20 MB, because it stays within these limits:
+//
+//   - 500 objects. Deleted objects are dropped first, and then the healthy ones that have not run
+//     for the longest time. Those that fail or run often last longer.
+//   - 20 entries per object, where repeated runs share one. Runs caused by timers, the controller's
+//     own writes, a status, the scheduler or the kubelet are dropped first. Errors, creations,
+//     deletions and other people's edits last longer.
+//   - 16 MiB of runs. The older runs of idle objects are dropped first.
+//   - 300 written objects, 600 names in causes and 16 different causes per run, and 30 fields per
+//     cause. The rest is only counted.
+//   - 8 KiB per error. A longer message loses its middle.
 package history

@@ -10,4 +10,18 @@
 //
 // To add a value, describe it in settings.go, and apply it in a template, such as _deployment.tpl
 // for a field of the pod. Test it in values_test.go, as TestManagerValues does.
+//
+// # What the values do not change
+//
+// The chart substitutes the release's namespace only in fields that are known to hold one, so an
+// argument, a variable or a ConfigMap can name the wrong namespace. Use the operator's
+// POD_NAMESPACE environment variable there instead of a fixed name. In a values file, quote a
+// namespace such as "007", or it loses its leading zeros.
+//
+// The values below manager.image affect only containers in the operator's pod that use its image.
+// For other workloads, use make chart IMG=... or global.imageRegistry.
+//
+// Unlike other workloads that use the operator's account, a Job or Pod ignores serviceAccount.name,
+// because Kubernetes forbids the change. It gets the new name only if it has the helm.sh/hook
+// annotation.
 package chart

@@ -62,4 +62,17 @@
 // ServiceAccount, the cluster's CA, children of deleted objects, and the operator's Lease and webhook
 // certificate. Otherwise, or if it cannot tell, it prints the command that would delete the
 // namespace, and succeeds. In that case the Lease and the certificate remain as well.
+//
+// # Refusals
+//
+// The commands change nothing in these cases, among others:
+//
+//   - Deploy refuses if the API server rejects an object in a dry run, which cannot check objects
+//     that need a new namespace, CRD or role.
+//   - Undeploy refuses while custom resources exist.
+//   - Deploy, Undeploy and Uninstall refuse if one of the operator's role bindings belongs to
+//     another installation, or if an object other than a CRD or Namespace belongs to another tool.
+//   - Undeploy and Uninstall refuse if another installation of the operator shares the CRDs,
+//     ClusterRoles or webhook configurations. Deploy and Install overwrite such shared objects.
+//   - Deploy and Install refuse if a CRD belongs to another tool and differs from their own.
 package deploy
