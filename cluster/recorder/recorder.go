@@ -15,6 +15,10 @@ type EventRecorder interface {
 	// Normal or Warning. reason is why the event happened and action what the controller did; both are a single
 	// UpperCamelCase word of at most 128 characters. note is a description for people, formatted with args, of
 	// at most 1 KiB.
+	//
+	// As long as regarding is unchanged, events that differ only in their note count as repeats,
+	// and only the first note is kept. To keep them apart, give each cause its own reason or pass
+	// a related object.
 	Eventf(regarding, related runtime.Object, eventtype, reason, action, note string, args ...any)
 
 	// AnnotatedEventf is Eventf with annotations on the event.
