@@ -24,7 +24,7 @@ import (
 // serverFlags are passed through to the server binary, which validates their values.
 var serverFlags = []struct{ name, usage string }{
 	{"data-dir", "data `directory` (default .wherry)"},
-	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data directory)"},
+	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data directory, or a temporary file with --storage memory)"},
 	{"storage", "`mode`: durable, relaxed (does not wait for the disk) or memory (default durable)"},
 	{"port", "`port` on 127.0.0.1 (default: a free port)"},
 	{"without", "comma-separated `names` of the Kubernetes controllers to disable"},
