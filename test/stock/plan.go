@@ -86,9 +86,16 @@ var suites = []suite{
 	{dir: "integration/cache", omitted: []omission{
 		{name: "TestTerminatingNamespace", reason: needsNamespaceController},
 	}},
+	{dir: "integration/client", omitted: []omission{
+		{name: "TestFakeDeleteAllOfAcceptsTheServersFields/Service", reason: "needs the field selectors of Services", before: 31},
+	}},
 	{dir: "integration/keep", omitted: []omission{
 		{name: "TestOldChildViolatesAPolicy", reason: "needs ValidatingAdmissionPolicy", before: 30},
 		{name: "TestReplaceChangesThePodManagementPolicy", reason: needsCollector},
+		{name: "TestConfigMapSurvivesTheReplacementOfAStatefulSet", reason: needsCollector},
+		{name: "TestOwnChangeOfAStartedJobIsNoticed", reason: needsCollector},
+		{name: "TestSmallerRaiseAfterASizeWasSetBack", reason: needsCollector},
+		{name: "TestStatefulSetIsSetBackToTheSizeOfItsVolumes", reason: needsCollector},
 	}},
 	{dir: "integration/database", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
@@ -107,6 +114,7 @@ var suites = []suite{
 	{dir: "integration/hosted", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
 		{name: "TestFaultsWithASharedSecret", reason: needsSnapshots},
+		{name: "TestFaultsWithoutHTTP", reason: needsSnapshots},
 		{name: "TestNamespaceIsDeleted", reason: needsNamespaceController},
 		{name: "TestRetainedDatabaseComesBack", reason: needsCollector},
 	}},

@@ -64,15 +64,17 @@ func TestFakeDeleteAllOfAcceptsTheServersFields(t *testing.T) {
 	}
 	for name, fields := range fieldsByKind {
 		kind, _ := schema.ParseKindArg(name)
-		var obj unstructured.Unstructured
-		obj.SetGroupVersionKind(*kind)
-		for _, field := range append(fields, "owner") {
-			faked := fake.NewClientBuilder().WithIndex(&obj, field, func(client.Object) []string { return nil }).Build()
-			options := []client.DeleteAllOfOption{client.InNamespace(ns), client.MatchingFields{field: "a"}}
+		t.Run(kind.GroupKind().String(), func(t *testing.T) {
+			var obj unstructured.Unstructured
+			obj.SetGroupVersionKind(*kind)
+			for _, field := range append(fields, "owner") {
+				faked := fake.NewClientBuilder().WithIndex(&obj, field, func(client.Object) []string { return nil }).Build()
+				options := []client.DeleteAllOfOption{client.InNamespace(ns), client.MatchingFields{field: "a"}}
 
-			got, want := faked.DeleteAllOf(t.Context(), &obj, options...), live.DeleteAllOf(t.Context(), &obj, options...)
+				got, want := faked.DeleteAllOf(t.Context(), &obj, options...), live.DeleteAllOf(t.Context(), &obj, options...)
 
-			expect.Equal(t, "reason for "+name+" by "+field, apierrors.ReasonForError(got), apierrors.ReasonForError(want))
-		}
+				expect.Equal(t, "reason for "+name+" by "+field, apierrors.ReasonForError(got), apierrors.ReasonForError(want))
+			}
+		})
 	}
 }
