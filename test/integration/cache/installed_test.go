@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/cache/cacheapi"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	managerconfig "github.com/wherry-dev/wherry/manager/config"
 	"github.com/wherry-dev/wherry/manager/metrics/server"
@@ -95,8 +96,9 @@ func counted(keys chan<- string) reconcile.Func {
 	}
 }
 
-// watching returns a manager with one controller. It is not started.
-func watching(t *testing.T, cfg *rest.Config, s shape, timeout time.Duration) (ctrl.Manager, <-chan string) {
+// watching returns a manager with one controller, which reconciles only the objects in ns, because other tests leave objects of
+// the same kind on the server. The manager is not started.
+func watching(t *testing.T, cfg *rest.Config, s shape, ns string, timeout time.Duration) (ctrl.Manager, <-chan string) {
 	t.Helper()
 	skip := true
 	mgr, err := ctrl.NewManager(cfg, ctrl.Options{
@@ -106,7 +108,8 @@ func watching(t *testing.T, cfg *rest.Config, s shape, timeout time.Duration) (c
 	})
 	must(t, err)
 	keys := make(chan string, 1)
-	must(t, ctrl.NewControllerManagedBy(mgr).Named("late").For(s.object("", "")).Complete(counted(keys)))
+	inNamespace := predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetNamespace() == ns })
+	must(t, ctrl.NewControllerManagedBy(mgr).Named("late").For(s.object("", "")).WithEventFilter(inNamespace).Complete(counted(keys)))
 	return mgr, keys
 }
 
@@ -132,13 +135,13 @@ func TestSourcesWaitReadsFail(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			mgr, _ := watching(t, c.config, c.shape, syncTimeout)
+			mgr, _ := watching(t, c.config, c.shape, ns, syncTimeout)
 			err := mgr.Start(t.Context())
 			if !c.reason(err) || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("past the sync timeout the manager ended with %v", err)
 			}
 
-			mgr, keys := watching(t, c.config, c.shape, 2*resumes)
+			mgr, keys := watching(t, c.config, c.shape, ns, 2*resumes)
 			manage(t, mgr)
 			began := time.Now()
 			err = mgr.GetClient().Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "one"}, c.shape.object("", ""))
@@ -149,7 +152,8 @@ func TestSourcesWaitReadsFail(t *testing.T) {
 			c.allow(t)
 			must(t, live.Create(t.Context(), shape{c.shape.kind, apiutil.Unstructured}.object(ns, "one")))
 			select {
-			case <-keys:
+			case key := <-keys:
+				want(t, "the first request", []string{key}, ns+"/one")
 			case <-time.After(resumes):
 				t.Fatal("the source did not start when the kind was available")
 			}
