@@ -273,6 +273,7 @@ var adoption = []behaviour{
 		f.expectReplicas(rs, 3)
 		f.delete(rs, client.PropagationPolicy(metav1.DeletePropagationOrphan))
 		f.awaitNoController(&chosen)
+		f.podsUnseen = true // the garbage collector has changed the pods
 		next := f.replicaSet("next", 1, func(rs *appsv1.ReplicaSet) {
 			both := map[string]string{"app": "web", "version": "2"}
 			rs.Spec.Selector.MatchLabels, rs.Spec.Template.Labels = both, both

@@ -91,6 +91,7 @@ var deletion = []behaviour{
 			}
 			return nil
 		})
+		f.podsUnseen = true // the garbage collector has changed the pods
 		next := f.replicaSet("next", 2)
 		f.expectPods(next, kept...)
 	}},
