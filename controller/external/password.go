@@ -113,6 +113,9 @@ func (r *run[O, R]) checkPasswordForImport(ctx context.Context) error {
 	if stored == nil {
 		return err
 	}
+	if metav1.IsControlledBy(stored, r.obj) && r.importsOwnResource() {
+		return nil // the earlier controller has made it for this very resource
+	}
 
 	switch _, err := r.applyPassword(ctx, stored.Data); {
 	case isStalled(err): // it is not the object's child yet, so a person has made it
