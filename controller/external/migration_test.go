@@ -102,19 +102,41 @@ func TestDeletionBeforeTheKeyIsWrittenCanEnd(t *testing.T) {
 	}
 }
 
-// The status names the object's resource, so another one with the key was retained by a predecessor.
+// The status names the object's resource, so another one with the key is not the object's to delete.
 func TestDeletionBeforeTheKeyIsWrittenSparesOtherResources(t *testing.T) {
-	withInheritedRecord(t, func(f *fixture, service *dnsService) {
-		retained := wireRecord{ID: "retained", Name: "earlier", Comment: shortKey("berlin", f.thing) + " " + clusterUID}
-		service.zones["a"] = append(service.zones["a"], retained)
-		f.deleteThing()
-		f.reconcile("Duplicate")
-		expect.Equal(f, "records", service.zones["a"], []wireRecord{foreignRecord, retained})
-	})
+	for name, tc := range map[string]struct {
+		tag                string
+		hasFailed, hasGone bool
+		reason             string
+	}{
+		"a predecessor's":                 {tag: clusterUID, reason: "Taken"},
+		"another cluster's":               {tag: "other", reason: "Taken"},
+		"after a failed write":            {tag: clusterUID, hasFailed: true, reason: "Taken"},
+		"the object's own is gone":        {tag: clusterUID, hasGone: true, reason: "Duplicate"},
+		"it is gone after a failed write": {tag: clusterUID, hasFailed: true, hasGone: true, reason: "Duplicate"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withInheritedRecord(t, func(f *fixture, service *dnsService) {
+				if tc.hasFailed {
+					f.refuse("PUT", http.StatusInternalServerError, "")
+					f.reconcile("Retrying")
+				}
+				if tc.hasGone {
+					clear(service.zones)
+				}
+				other := wireRecord{ID: "other", Name: "earlier", Comment: shortKey("berlin", f.thing) + " " + tc.tag}
+				service.zones["a"] = append(service.zones["a"], other)
+
+				f.deleteThing()
+				f.reconcile(tc.reason)
+				f.wantWrites()
+			})
+		})
+	}
 }
 
-// An observer has an ID in its status too, but that resource has never been its own.
-func TestKnownDoesNotBlockTheDeletionOfAFormerObserver(t *testing.T) {
+// An observer has an ID in its status too, so Known can be true although the resource was never its own.
+func TestKnownNeverDeletesWhatAnObjectHasOnlyObserved(t *testing.T) {
 	withIDs(t, func(f *fixture, service *dnsService) {
 		r := reconcilerWithID()
 		r.Known = hasIDInStatus
@@ -123,29 +145,53 @@ func TestKnownDoesNotBlockTheDeletionOfAFormerObserver(t *testing.T) {
 		f.edit(func(spec *ThingSpec) { spec.Observe = true })
 		f.reconcile("Observed")
 
-		f.refuse("PUT", http.StatusUnprocessableEntity, "")
 		f.edit(func(spec *ThingSpec) { spec.Observe = false })
-		f.reconcile("Refused")
 		f.deleteThing()
+		f.runCommandIn(f.reconcile("Taken"))
 		f.reconcile("Gone")
 		service.wantOnlyTheForeignRecord(f)
 	})
 }
 
-// The Secret that the hand-written controller has made for the object holds the password in use.
+// inheritPassword creates the Secret that the hand-written controller has made for the Thing.
+func (f *fixture) inheritPassword(password string) {
+	f.Helper()
+	secret := &corev1.Secret{Namespace: "shop", Name: "one-password", Data: map[string][]byte{"password": []byte(password)}}
+	f.must(controllerutil.SetControllerReference(f.thing, secret, f.client.Scheme()))
+	f.must(f.client.Create(f.Context(), secret))
+}
+
+// The object's own Secret holds the password in use, so the import must not ask for another.
 func TestImportFromTheStatusKeepsTheObjectsPassword(t *testing.T) {
 	fromStatus := func(r *roleReconciler) { r.Import, r.Known = idInStatus, hasIDInStatus }
 	withRole(t, fromStatus, func(f *fixture, server *roleServer) {
 		server.roles["legacy"] = Role{ID: "legacy", Password: "in use"}
 		f.inherit("legacy")
-		secret := &corev1.Secret{Namespace: "shop", Name: "one-password", Data: map[string][]byte{"password": []byte("in use")}}
-		f.must(controllerutil.SetControllerReference(f.thing, secret, f.client.Scheme()))
-		f.must(f.client.Create(f.Context(), secret))
+		f.inheritPassword("in use")
 
 		f.reconcile("Reconciled")
 		expect.Equal(f, "key", server.roles["legacy"].Key, "berlin/shop/one")
 		expect.Equal(f, "password", server.roles["legacy"].Password, "in use")
 		expect.Equal(f, "the stored password", f.password(), "in use")
 		expect.Equal(f, "owners", len(f.secret("one-password").OwnerReferences), 0)
+	})
+}
+
+// Observing replaces the ID in the status, so the object's Secret is then for another resource.
+func TestInheritedPasswordNeverReachesAnObservedResource(t *testing.T) {
+	withObserve := func(r *roleReconciler) {
+		withImport(r)
+		r.Observe, r.Known = func(thing *Thing) bool { return thing.Spec.Observe }, hasIDInStatus
+	}
+	withRole(t, withObserve, func(f *fixture, server *roleServer) {
+		server.roles["other"] = Role{ID: "other", Password: "in use"}
+		f.inherit("legacy")
+		f.inheritPassword("earlier")
+		f.edit(func(spec *ThingSpec) { spec.Import, spec.Observe = "other", true })
+		f.reconcile("Observed")
+
+		f.edit(func(spec *ThingSpec) { spec.Observe = false })
+		f.reconcile("PasswordMissing")
+		expect.Equal(f, "password", server.roles["other"].Password, "in use")
 	})
 }

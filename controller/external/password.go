@@ -113,14 +113,15 @@ func (r *run[O, R]) checkPasswordForImport(ctx context.Context) error {
 	if stored == nil {
 		return err
 	}
-	if metav1.IsControlledBy(stored, r.obj) && r.importsOwnResource() {
-		return nil // the earlier controller has made it for this very resource
-	}
+
+	// Unless an observation or an earlier import has put the ID into the status, the controller that did so
+	// has made the Secret for this very resource.
+	isInherited := r.importsKnownResource() && r.Observe == nil && !r.state().IsConfirmed()
 
 	switch _, err := r.applyPassword(ctx, stored.Data); {
 	case isStalled(err): // it is not the object's child yet, so a person has made it
 		return nil
-	case err != nil:
+	case err != nil || isInherited:
 		return err
 	}
 	return keep.Stalled("PasswordMissing", "Secret %s was made for an earlier resource or creation, so the imported one may have "+
