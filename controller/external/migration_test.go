@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/controller/controllerutil"
+	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -17,6 +18,8 @@ import (
 // yet, so Import returns the ID from the status.
 
 func hasIDInStatus(thing *Thing) bool { return thing.Status.ID != "" }
+
+func importFromStatus(r *roleReconciler) { r.Import, r.Known = idInStatus, hasIDInStatus }
 
 // inherit gives the Thing the finalizer and the ID that the hand-written controller has left.
 func (f *fixture) inherit(id string) {
@@ -51,10 +54,9 @@ func TestDeletionBeforeTheKeyIsWrittenStalls(t *testing.T) {
 				before(f)
 				f.deleteThing()
 				sleepPastCreateWait()
-				message := f.reconcile("Taken")
-				expect.Contains(f, "message", message, `"foreign" lacks this object's key`)
+				expect.Contains(f, "message", f.reconcile("Taken"), `"foreign" has not been imported`)
 
-				f.runCommandIn(message)
+				f.edit(func(spec *ThingSpec) { spec.Retain = true })
 				f.reconcile("Gone")
 				service.wantOnlyTheForeignRecord(f)
 			})
@@ -62,94 +64,75 @@ func TestDeletionBeforeTheKeyIsWrittenStalls(t *testing.T) {
 	}
 }
 
-// A failed lookup says nothing about the resource, so it must not end the deletion either.
+// A lookup that fails or can't be sent says nothing about the resource, so it must not end the deletion either.
 func TestDeletionBeforeTheKeyIsWrittenOutlastsFailures(t *testing.T) {
-	for code, reason := range map[int]string{http.StatusForbidden: "Refused", http.StatusServiceUnavailable: "Retrying"} {
-		withInheritedRecord(t, func(f *fixture, _ *dnsService) {
-			f.refuse("GET", code, "")
-			f.deleteThing()
-			sleepPastCreateWait()
-			f.reconcile(reason)
+	for reason, fail := range map[string]func(*fixture){
+		"Refused":       func(f *fixture) { f.refuse("GET", http.StatusForbidden, "") },
+		"Retrying":      func(f *fixture) { f.refuse("GET", http.StatusServiceUnavailable, "") },
+		"SecretMissing": func(f *fixture) { f.must(f.client.Delete(f.Context(), f.secret("token"))) },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			withInheritedRecord(t, func(f *fixture, _ *dnsService) {
+				fail(f)
+				f.deleteThing()
+				sleepPastCreateWait()
+				f.reconcile(reason)
+
+				f.edit(func(spec *ThingSpec) { spec.Retain = true })
+				f.reconcile("Gone")
+			})
 		})
 	}
 }
 
 func TestDeletionBeforeTheKeyIsWrittenCanEnd(t *testing.T) {
-	for name, tc := range map[string]struct {
-		remedy      func(*fixture, *dnsService)
-		wantRecords int
-	}{
-		"retained": {func(f *fixture, _ *dnsService) { f.edit(func(spec *ThingSpec) { spec.Retain = true }) }, 1},
-		"deleted by hand": {func(f *fixture, service *dnsService) {
-			clear(service.zones)
-			f.runCommandIn(f.reconcile("Lost")) // nothing records the account, so an empty lookup proves nothing
-		}, 0},
-		"given the key": {func(f *fixture, service *dnsService) {
+	for name, remedy := range map[string]func(*fixture, *dnsService){
+		"deleted by hand": func(_ *fixture, service *dnsService) { clear(service.zones) },
+		"given the key": func(f *fixture, service *dnsService) {
 			service.zones["a"][0].Comment = shortKey("berlin", f.thing) + " " + clusterUID
-		}, 0},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withInheritedRecord(t, func(f *fixture, service *dnsService) {
 				f.deleteThing()
-				sleepPastCreateWait()
 				f.reconcile("Taken")
 
-				tc.remedy(f, service)
+				remedy(f, service)
 				f.reconcile("Gone")
-				expect.Equal(f, "records", len(service.zones["a"]), tc.wantRecords)
+				expect.Equal(f, "records", len(service.zones["a"]), 0)
 			})
 		})
 	}
 }
 
-// The status names the object's resource, so another one with the key is not the object's to delete.
-func TestDeletionBeforeTheKeyIsWrittenSparesOtherResources(t *testing.T) {
-	for name, tc := range map[string]struct {
-		tag                string
-		hasFailed, hasGone bool
-		reason             string
-	}{
-		"a predecessor's":                 {tag: clusterUID, reason: "Taken"},
-		"another cluster's":               {tag: "other", reason: "Taken"},
-		"after a failed write":            {tag: clusterUID, hasFailed: true, reason: "Taken"},
-		"the object's own is gone":        {tag: clusterUID, hasGone: true, reason: "Duplicate"},
-		"it is gone after a failed write": {tag: clusterUID, hasFailed: true, hasGone: true, reason: "Duplicate"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withInheritedRecord(t, func(f *fixture, service *dnsService) {
-				if tc.hasFailed {
-					f.refuse("PUT", http.StatusInternalServerError, "")
-					f.reconcile("Retrying")
-				}
-				if tc.hasGone {
-					clear(service.zones)
-				}
-				other := wireRecord{ID: "other", Name: "earlier", Comment: shortKey("berlin", f.thing) + " " + tc.tag}
-				service.zones["a"] = append(service.zones["a"], other)
-
-				f.deleteThing()
-				f.reconcile(tc.reason)
-				f.wantWrites()
-			})
-		})
-	}
+// This client's Get returns an empty role for one that is gone, which every other lookup accepts too.
+func TestEmptyAnswerDoesNotBlockTheDeletion(t *testing.T) {
+	withRole(t, importFromStatus, func(f *fixture, _ *roleServer) {
+		f.inherit("gone")
+		f.deleteThing()
+		f.reconcile("Gone")
+	})
 }
 
 // An observer has an ID in its status too, so Known can be true although the resource was never its own.
+// Its deletion must spare that resource, and one with its key that a predecessor has retained.
 func TestKnownNeverDeletesWhatAnObjectHasOnlyObserved(t *testing.T) {
 	withIDs(t, func(f *fixture, service *dnsService) {
 		r := reconcilerWithID()
 		r.Known = hasIDInStatus
 		start(f, r)
 		f.add("observer", importing)
+		retained := wireRecord{ID: "retained", Name: "earlier", Comment: shortKey("berlin", f.thing) + " " + clusterUID}
+		service.zones["a"] = append(service.zones["a"], retained)
 		f.edit(func(spec *ThingSpec) { spec.Observe = true })
 		f.reconcile("Observed")
 
 		f.edit(func(spec *ThingSpec) { spec.Observe = false })
 		f.deleteThing()
-		f.runCommandIn(f.reconcile("Taken"))
+		f.reconcile("Taken")
+		f.edit(func(spec *ThingSpec) { spec.Import = "another" })
 		f.reconcile("Gone")
-		service.wantOnlyTheForeignRecord(f)
+		expect.Equal(f, "records", service.zones["a"], []wireRecord{foreignRecord, retained})
 	})
 }
 
@@ -163,8 +146,7 @@ func (f *fixture) inheritPassword(password string) {
 
 // The object's own Secret holds the password in use, so the import must not ask for another.
 func TestImportFromTheStatusKeepsTheObjectsPassword(t *testing.T) {
-	fromStatus := func(r *roleReconciler) { r.Import, r.Known = idInStatus, hasIDInStatus }
-	withRole(t, fromStatus, func(f *fixture, server *roleServer) {
+	withRole(t, importFromStatus, func(f *fixture, server *roleServer) {
 		server.roles["legacy"] = Role{ID: "legacy", Password: "in use"}
 		f.inherit("legacy")
 		f.inheritPassword("in use")
@@ -193,5 +175,26 @@ func TestInheritedPasswordNeverReachesAnObservedResource(t *testing.T) {
 		f.edit(func(spec *ThingSpec) { spec.Observe = false })
 		f.reconcile("PasswordMissing")
 		expect.Equal(f, "password", server.roles["other"].Password, "in use")
+	})
+}
+
+// Without Known, the operator has tried to create the resource, and has generated a password for that.
+func TestGeneratedPasswordNeverReachesAnInheritedResource(t *testing.T) {
+	hasMigrated := false
+	later := func(r *roleReconciler) {
+		r.Known = func(*Thing) bool { return hasMigrated }
+		withImport(r)
+	}
+	withRole(t, later, func(f *fixture, server *roleServer) {
+		server.roles["legacy"] = Role{ID: "legacy", Password: "in use"}
+		server.createErr = keep.Stalled("NameTaken", "the role exists already")
+		f.inherit("legacy")
+		f.reconcile("NameTaken")
+
+		hasMigrated = true
+		f.edit(func(spec *ThingSpec) { spec.Import = "legacy" })
+		sleepPastCreateWait()
+		f.reconcile("PasswordMissing")
+		expect.Equal(f, "password", server.roles["legacy"].Password, "in use")
 	})
 }

@@ -110,18 +110,14 @@ func (r *run[O, R]) checkPasswordForImport(ctx context.Context) error {
 		return nil
 	}
 	stored, err := r.readPassword(ctx)
-	if stored == nil {
+	if stored == nil || r.isInheritedPassword(stored) {
 		return err
 	}
-
-	// Unless an observation or an earlier import has put the ID into the status, the controller that did so
-	// has made the Secret for this very resource.
-	isInherited := r.importsKnownResource() && r.Observe == nil && !r.state().IsConfirmed()
 
 	switch _, err := r.applyPassword(ctx, stored.Data); {
 	case isStalled(err): // it is not the object's child yet, so a person has made it
 		return nil
-	case err != nil || isInherited:
+	case err != nil:
 		return err
 	}
 	return keep.Stalled("PasswordMissing", "Secret %s was made for an earlier resource or creation, so the imported one may have "+

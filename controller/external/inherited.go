@@ -1,0 +1,43 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package external
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+// This file handles a resource that an object has inherited from a hand-written controller. No search
+// shows it until an import has written the key, so only the ID in the status ties it to the object.
+
+// awaitsKey reports whether the import names a resource that Known declares to be the object's already,
+// and has not succeeded yet. A former observer can look the same, so this never permits a deletion.
+func (r *run[O, R]) awaitsKey() bool {
+	return isSafeID(r.importID) && r.importID == ask(r.ID, r.obj) &&
+		!r.isObserving && !r.state().IsConfirmed() && ask(r.Known, r.obj)
+}
+
+// checkInheritedIsNotLeft keeps a deletion from ending while the inherited resource exists without a key.
+func (r *run[O, R]) checkInheritedIsNotLeft(ctx context.Context) error {
+	found, err := r.provider.get(ctx, r.importID)
+	if err != nil {
+		return fmt.Errorf("%w; to leave the resource %.100q behind, make this object retain it", err, r.importID)
+	}
+	if found != nil && idOf(found) == r.importID && (*found).identity().Key == "" {
+		return keep.Stalled("Taken", "the resource %.100q has not been imported, so the operator leaves it alone; "+
+			"delete it at the provider if it belongs to this object, or make this object retain it", r.importID)
+	}
+	return nil
+}
+
+// isInheritedPassword reports whether the earlier controller has made secret for the resource that is to be
+// imported. A generated Secret has no owner, and observing could have replaced the ID in the status.
+func (r *run[O, R]) isInheritedPassword(secret *corev1.Secret) bool {
+	return r.awaitsKey() && r.Observe == nil && metav1.IsControlledBy(secret, r.obj)
+}
