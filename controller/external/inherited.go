@@ -7,9 +7,6 @@ import (
 	"context"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
@@ -23,21 +20,15 @@ func (r *run[O, R]) awaitsKey() bool {
 		!r.isObserving && !r.state().IsConfirmed() && ask(r.Known, r.obj)
 }
 
-// checkInheritedIsNotLeft keeps a deletion from ending while the inherited resource exists without a key.
+// checkInheritedIsNotLeft keeps a deletion from ending while the inherited resource exists without the key.
 func (r *run[O, R]) checkInheritedIsNotLeft(ctx context.Context) error {
 	found, err := r.provider.get(ctx, r.importID)
 	if err != nil {
 		return fmt.Errorf("%w; to leave the resource %.100q behind, make this object retain it", err, r.importID)
 	}
-	if found != nil && idOf(found) == r.importID && (*found).identity().Key == "" {
+	if found != nil && hasID(found, r.importID) && (*found).identity().Key != r.provider.key {
 		return keep.Stalled("Taken", "the resource %.100q has not been imported, so the operator leaves it alone; "+
 			"delete it at the provider if it belongs to this object, or make this object retain it", r.importID)
 	}
 	return nil
-}
-
-// isInheritedPassword reports whether the earlier controller has made secret for the resource that is to be
-// imported. A generated Secret has no owner, and observing could have replaced the ID in the status.
-func (r *run[O, R]) isInheritedPassword(secret *corev1.Secret) bool {
-	return r.awaitsKey() && r.Observe == nil && metav1.IsControlledBy(secret, r.obj)
 }

@@ -5,12 +5,12 @@ package external_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/controller/controllerutil"
-	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -59,6 +59,24 @@ func TestDeletionBeforeTheKeyIsWrittenStalls(t *testing.T) {
 				f.edit(func(spec *ThingSpec) { spec.Retain = true })
 				f.reconcile("Gone")
 				service.wantOnlyTheForeignRecord(f)
+			})
+		})
+	}
+}
+
+// An import that can't succeed leaves the resource without the key too.
+func TestDeletionAfterAnImpossibleImportStalls(t *testing.T) {
+	for reason, change := range map[string]func(*wireRecord){
+		"Taken":    func(record *wireRecord) { record.Comment = "managed-by-old" },
+		"NotFound": func(record *wireRecord) { record.ID = strings.ToUpper(record.ID) },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			withInheritedRecord(t, func(f *fixture, service *dnsService) {
+				change(&service.zones["a"][0])
+				f.reconcile(reason)
+				f.deleteThing()
+				expect.Contains(f, "message", f.reconcile("Taken"), "has not been imported")
+				f.wantWrites()
 			})
 		})
 	}
@@ -136,65 +154,20 @@ func TestKnownNeverDeletesWhatAnObjectHasOnlyObserved(t *testing.T) {
 	})
 }
 
-// inheritPassword creates the Secret that the hand-written controller has made for the Thing.
-func (f *fixture) inheritPassword(password string) {
-	f.Helper()
-	secret := &corev1.Secret{Namespace: "shop", Name: "one-password", Data: map[string][]byte{"password": []byte(password)}}
-	f.must(controllerutil.SetControllerReference(f.thing, secret, f.client.Scheme()))
-	f.must(f.client.Create(f.Context(), secret))
-}
-
-// The object's own Secret holds the password in use, so the import must not ask for another.
-func TestImportFromTheStatusKeepsTheObjectsPassword(t *testing.T) {
+// The earlier controller's Secret may be out of date, so a person must confirm the password in use.
+func TestInheritedSecretNeverReplacesThePasswordInUse(t *testing.T) {
 	withRole(t, importFromStatus, func(f *fixture, server *roleServer) {
 		server.roles["legacy"] = Role{ID: "legacy", Password: "in use"}
 		f.inherit("legacy")
-		f.inheritPassword("in use")
+		secret := &corev1.Secret{Namespace: "shop", Name: "one-password", Data: map[string][]byte{"password": []byte("earlier")}}
+		f.must(controllerutil.SetControllerReference(f.thing, secret, f.client.Scheme()))
+		f.must(f.client.Create(f.Context(), secret))
+		f.reconcile("PasswordMissing")
 
+		f.must(f.client.Delete(f.Context(), f.secret("one-password")))
+		f.setSecret("one-password", "password", "in use")
 		f.reconcile("Reconciled")
 		expect.Equal(f, "key", server.roles["legacy"].Key, "berlin/shop/one")
-		expect.Equal(f, "password", server.roles["legacy"].Password, "in use")
-		expect.Equal(f, "the stored password", f.password(), "in use")
-		expect.Equal(f, "owners", len(f.secret("one-password").OwnerReferences), 0)
-	})
-}
-
-// Observing replaces the ID in the status, so the object's Secret is then for another resource.
-func TestInheritedPasswordNeverReachesAnObservedResource(t *testing.T) {
-	withObserve := func(r *roleReconciler) {
-		withImport(r)
-		r.Observe, r.Known = func(thing *Thing) bool { return thing.Spec.Observe }, hasIDInStatus
-	}
-	withRole(t, withObserve, func(f *fixture, server *roleServer) {
-		server.roles["other"] = Role{ID: "other", Password: "in use"}
-		f.inherit("legacy")
-		f.inheritPassword("earlier")
-		f.edit(func(spec *ThingSpec) { spec.Import, spec.Observe = "other", true })
-		f.reconcile("Observed")
-
-		f.edit(func(spec *ThingSpec) { spec.Observe = false })
-		f.reconcile("PasswordMissing")
-		expect.Equal(f, "password", server.roles["other"].Password, "in use")
-	})
-}
-
-// Without Known, the operator has tried to create the resource, and has generated a password for that.
-func TestGeneratedPasswordNeverReachesAnInheritedResource(t *testing.T) {
-	hasMigrated := false
-	later := func(r *roleReconciler) {
-		r.Known = func(*Thing) bool { return hasMigrated }
-		withImport(r)
-	}
-	withRole(t, later, func(f *fixture, server *roleServer) {
-		server.roles["legacy"] = Role{ID: "legacy", Password: "in use"}
-		server.createErr = keep.Stalled("NameTaken", "the role exists already")
-		f.inherit("legacy")
-		f.reconcile("NameTaken")
-
-		hasMigrated = true
-		f.edit(func(spec *ThingSpec) { spec.Import = "legacy" })
-		sleepPastCreateWait()
-		f.reconcile("PasswordMissing")
 		expect.Equal(f, "password", server.roles["legacy"].Password, "in use")
 	})
 }

@@ -110,7 +110,7 @@ func (r *run[O, R]) checkPasswordForImport(ctx context.Context) error {
 		return nil
 	}
 	stored, err := r.readPassword(ctx)
-	if stored == nil || r.isInheritedPassword(stored) {
+	if stored == nil {
 		return err
 	}
 
