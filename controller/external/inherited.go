@@ -27,8 +27,8 @@ func (r *run[O, R]) checkInheritedIsNotLeft(ctx context.Context) error {
 		return fmt.Errorf("%w; to leave the resource %.100q behind, make this object retain it", err, r.importID)
 	}
 	if found != nil && hasID(found, r.importID) && (*found).identity().Key != r.provider.key {
-		return keep.Stalled("Taken", "the resource %.100q has not been imported, so the operator leaves it alone; "+
-			"delete it at the provider if it belongs to this object, or make this object retain it", r.importID)
+		return keep.Stalled("Taken", "the resource %.100q has not been imported, so it may be somebody else's; "+
+			"make this object retain it, or delete it at the provider if no other object or cluster uses it", r.importID)
 	}
 	return nil
 }
