@@ -207,6 +207,13 @@ func (a *activity) add(c debugpage.Controller, lastChange time.Time) {
 	if queued > queuedPolls && a.busy == "" {
 		a.busy = fmt.Sprintf("controller %s has objects in its queue", c.Name)
 	}
+
+	// Until its sources have synced, a controller has an empty queue although it has work to do. One
+	// that can't watch a kind may be waiting for a later step, such as one that installs a CRD.
+	isStarting := len(c.Unsynced) > 0 || c.Warm
+	if isStarting && len(c.WatchErrors) == 0 {
+		a.busy = fmt.Sprintf("controller %s has not started", c.Name)
+	}
 }
 
 // addErrors records the error from the latest reconcile of o, and any panic in its earlier
