@@ -166,8 +166,21 @@ func (m *observedManager) activity(lastChange time.Time) (a activity, err error)
 
 	for _, c := range page.Controllers {
 		a.add(c, lastChange)
+		if m.isStarting(c) {
+			a.busy = fmt.Sprintf("controller %s has not started, because its sources have not synced", c.Name)
+		}
 	}
 	return a, nil
+}
+
+// isStarting reports whether c is still queuing the existing objects, and so has work to do even if
+// its queue is empty. A controller that can't watch a kind doesn't count, because it may be waiting for
+// a step that installs a CRD. Nor does an unmanaged one, which may belong to another test.
+func (m *observedManager) isStarting(c debugpage.Controller) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	isManaged := len(m.queues[c.Name]) > 0
+	return isManaged && (len(c.Unsynced) > 0 || c.Warm) && len(c.WatchErrors) == 0
 }
 
 // add merges the state of one controller into a.
@@ -206,13 +219,6 @@ func (a *activity) add(c debugpage.Controller, lastChange time.Time) {
 	}
 	if queued > queuedPolls && a.busy == "" {
 		a.busy = fmt.Sprintf("controller %s has objects in its queue", c.Name)
-	}
-
-	// Until its sources have synced, a controller has an empty queue although it has work to do. One
-	// that can't watch a kind may be waiting for a later step, such as one that installs a CRD.
-	isStarting := len(c.Unsynced) > 0 || c.Warm
-	if isStarting && len(c.WatchErrors) == 0 {
-		a.busy = fmt.Sprintf("controller %s has not started", c.Name)
 	}
 }
 
