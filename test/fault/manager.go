@@ -137,6 +137,9 @@ type activity struct {
 
 	planned []plannedRun // the scheduled reconciles
 	known   []plannedRun // all objects that have been reconciled, as if they were due now
+
+	started  []string // the names of the controllers that have workers
+	starting []string // the names of those that are still waiting for their sources
 }
 
 // A plannedRun is a reconcile that is scheduled for later, after an error or a RequeueAfter.
@@ -166,21 +169,13 @@ func (m *observedManager) activity(lastChange time.Time) (a activity, err error)
 
 	for _, c := range page.Controllers {
 		a.add(c, lastChange)
-		if m.isStarting(c) {
-			a.busy = fmt.Sprintf("controller %s has not started, because its sources have not synced", c.Name)
+		if c.Workers > 0 {
+			a.started = append(a.started, c.Name)
+		} else {
+			a.starting = append(a.starting, c.Name)
 		}
 	}
 	return a, nil
-}
-
-// isStarting reports whether c is still queuing the existing objects, and so has work to do even if
-// its queue is empty. A controller that can't watch a kind doesn't count, because it may be waiting for
-// a step that installs a CRD. Nor does an unmanaged one, which may belong to another test.
-func (m *observedManager) isStarting(c debugpage.Controller) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	isManaged := len(m.queues[c.Name]) > 0
-	return isManaged && (len(c.Unsynced) > 0 || c.Warm) && len(c.WatchErrors) == 0
 }
 
 // add merges the state of one controller into a.

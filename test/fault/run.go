@@ -42,6 +42,8 @@ type run struct {
 	listings  []listing // before the first step, and after each
 	recreated bool      // objects were deleted and created again
 	lastError string    // with which the latest step has ended; only the first run has it
+
+	hasStarted map[string]bool // by name, the controllers that are expected to start again after a restart
 }
 
 // run runs the scenario from the snapshot. The error is a *problem if the
@@ -57,6 +59,7 @@ func (x *exploration) run(ctx context.Context, p plan, settle time.Duration) (r 
 		x.scenario.Reset()
 	}
 	r = &run{exploration: x, plan: p, traffic: newTraffic(p), timing: timingFor(settle), listings: make([]listing, len(x.scenario.Steps)+1)}
+	r.hasStarted = map[string]bool{}
 	if r.steps, err = x.newSteps(); err != nil {
 		return nil, err
 	}
