@@ -22,6 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/manager"
 )
 
 // slowStart delays a controller's start by taking its time over each object of the initial list.
@@ -96,34 +97,43 @@ func (g gate) WaitForSync(ctx context.Context) error {
 	return wait.PollUntilContextCancel(ctx, minQuiet, true, g.isOpen)
 }
 
+// gatedController adds a controller whose source can't sync while the App "one" has this color.
+// A missing App has no color.
+func gatedController(mgr ctrl.Manager, closedBy string) error {
+	gated := gate{
+		Func: func(context.Context, queue) error { return nil },
+		isOpen: func(ctx context.Context) (bool, error) {
+			var app App
+			err := mgr.GetClient().Get(ctx, client.ObjectKey{Namespace: "default", Name: "one"}, &app)
+			return app.Spec.Color != closedBy, client.IgnoreNotFound(err)
+		},
+	}
+	return ctrl.NewControllerManagedBy(mgr).Named("gated").WatchesRawSource(gated).Complete(doNothing)
+}
+
 // A source may depend on the steps, as when one of them grants or revokes a role. A controller
-// that can't start for that reason must not fail the scenario.
+// that can't start for that reason must not fail the scenario, even if its manager slowly exits.
 func TestStepEndsWhileASourceCannotSync(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		appsToSync  int
-		syncTimeout time.Duration
+		closedBy              string
+		syncTimeout, shutdown time.Duration
 	}{
-		"before the first step":                 {appsToSync: 1},
-		"after a restart":                       {appsToSync: 0},
-		"after a restart, with a short timeout": {appsToSync: 0, syncTimeout: maxRestart / 2},
+		"before the first step":              {},
+		"after a restart":                    {closedBy: "red"},
+		"after a restart, until it gives up": {closedBy: "red", syncTimeout: maxRestart / 2, shutdown: 5 * settle},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			scenario := newAppScenario(func(mgr ctrl.Manager) error {
-				gated := gate{
-					Func: func(context.Context, queue) error { return nil },
-					isOpen: func(ctx context.Context) (bool, error) {
-						var apps AppList
-						err := mgr.GetClient().List(ctx, &apps)
-						return len(apps.Items) == c.appsToSync, err
-					},
-				}
-				return errors.Join(
-					ctrl.NewControllerManagedBy(mgr).Named("gated").WatchesRawSource(gated).Complete(doNothing),
-					stamps(func() string { return "constant" }, 0)(mgr),
-				)
+			slowShutdown := manager.RunnableFunc(func(ctx context.Context) error {
+				<-ctx.Done()
+				time.Sleep(c.shutdown)
+				return nil
 			})
+			scenario := newAppScenario(func(mgr ctrl.Manager) error {
+				constantStamps := stamps(func() string { return "constant" }, 0)
+				return errors.Join(mgr.Add(slowShutdown), gatedController(mgr, c.closedBy), constantStamps(mgr))
+			}, paint("one", "blue"))
 			scenario.Options.Controller.CacheSyncTimeout = c.syncTimeout
 
 			result := mustExplore(t, scenario, options{only: "restart: controllers in step 1"})
