@@ -4,6 +4,7 @@
 package packed
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -105,6 +106,32 @@ func TestVersionsOfOneObjectMakeNoDictionary(t *testing.T) {
 	}
 	fillDictionary(kind, `"value":1`)
 	expect.Equal(t, "compressed among many", isCompressed(), true)
+}
+
+// A controller adds a status to each new object, so a dictionary without one would compress badly.
+func TestDictionaryIncludesTheStatusOfNewObjects(t *testing.T) {
+	var status []string
+	for i := range 40 {
+		status = append(status, fmt.Sprintf(`"%x"`, sha256.Sum256([]byte{byte(i)})))
+	}
+	created, reconciled := `"value":[]`, `"value":[`+strings.Join(status, ",")+`]`
+	sizeAfter := func(versions ...string) (size int) {
+		t.Run(fmt.Sprint(len(versions), " versions"), func(t *testing.T) {
+			kind := implicitKind(t, &holder[[]string]{})
+			for i := range 200 {
+				for _, fields := range versions {
+					size = len(packJSON(kind, jsonOf(fmt.Sprint(i), fields)).Compressed().data)
+				}
+			}
+		})
+		return size
+	}
+
+	afterRestart, whileRunning := sizeAfter(reconciled), sizeAfter(created, reconciled)
+
+	if limit := afterRestart * 5 / 4; whileRunning > limit {
+		t.Errorf("an object that was created while the program ran takes %d bytes, want at most %d", whileRunning, limit)
+	}
 }
 
 // Implicit kinds are decoded straight from a pooled buffer, so no part of them may point into it.
