@@ -58,7 +58,7 @@ func (r release) environment() []string {
 		// from it, and fails a watch without a resourceVersion unless one arrives within 3 s. Current
 		// etcd versions ignore this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
-		"WHERRY_STOCK_SCENARIOS=true",
+		fmt.Sprint("WHERRY_STOCK_MINOR=", r.minor),
 		envFolders + "=" + r.folder, // for the tests of storageCommand
 	}
 }

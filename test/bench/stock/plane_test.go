@@ -7,14 +7,13 @@
 // Each test starts its own servers, connects both libraries, and causes one kind of outage.
 // Afterwards Wherry must agree with what a plain clientset reads, and must not have recovered much
 // later than controller-runtime. There are no recorded results. To add a scenario, write a test
-// that calls startParallelControlPlane. To repeat one:
+// that calls startParallelControlPlane. To repeat one and see both recovery times:
 //
-//	make test-stock PKG=./test/bench/stock RUN=TestRestart
+//	make test-stock PKG=./test/bench/stock RUN=TestRestart TEST_FLAGS=-v
 package stock_test
 
 import (
 	"errors"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -28,6 +27,7 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 const (
@@ -61,7 +61,7 @@ type controlPlane struct {
 // flags are for kube-apiserver, and have the form name=value.
 func startParallelControlPlane(t *testing.T, flags ...string) *controlPlane {
 	t.Helper()
-	if os.Getenv("WHERRY_STOCK_SCENARIOS") == "" {
+	if !harness.IsStock() {
 		t.Skip("needs a stock kube-apiserver and etcd: run make test-stock")
 	}
 	t.Parallel()

@@ -18,6 +18,7 @@ import (
 	typedcore "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // overOnePage is more objects than a reflector asks for at once.
@@ -30,6 +31,9 @@ func TestRestart(t *testing.T) {
 	t.Parallel()
 	for _, gate := range []string{"WatchList=false", "WatchList=true"} {
 		t.Run(gate, func(t *testing.T) {
+			if gate == "WatchList=false" && harness.StockMinor() >= 38 {
+				t.Skip("WatchList can't be turned off from Kubernetes 1.38 on")
+			}
 			plane := startParallelControlPlane(t, "feature-gates="+gate)
 			plane.createConfigMaps("old", overOnePage)
 			caches := startCaches(plane, plane.config)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // By default, kube-apiserver waits a minute for open watches when it stops. envtest must configure
@@ -35,6 +37,7 @@ var readFromWatchCache = regexp.MustCompile(`(?m)^apiserver_watch_cache_consiste
 // The etcd of these tests must be recent enough that a newer server works as it does in real
 // clusters: it serves consistent lists from its watch cache, and streams lists to informers.
 func TestCurrentEtcd(t *testing.T) {
+	harness.NeedKubernetes(t, 34, "streamed lists")
 	plane := startParallelControlPlane(t)
 	plane.createConfigMaps("old", 3)
 

@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // Every reader applies both of two MatchingFields.
@@ -65,6 +66,9 @@ func TestFakeDeleteAllOfAcceptsTheServersFields(t *testing.T) {
 	for name, fields := range fieldsByKind {
 		kind, _ := schema.ParseKindArg(name)
 		t.Run(kind.GroupKind().String(), func(t *testing.T) {
+			if kind.Kind == "Service" {
+				harness.NeedKubernetes(t, 31, "the field selectors of Services")
+			}
 			var obj unstructured.Unstructured
 			obj.SetGroupVersionKind(*kind)
 			for _, field := range append(fields, "owner") {

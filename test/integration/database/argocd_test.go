@@ -18,6 +18,7 @@ import (
 // When Argo CD deletes an application, it also deletes every object with the application's instance
 // label. The PVC with the data must not get that label, and must survive even if somebody adds it.
 func TestDataOutlivesAnApplicationOfArgoCD(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	startOperator(t, ns)

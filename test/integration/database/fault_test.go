@@ -10,6 +10,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/examples/database/reconciler"
 	"github.com/wherry-dev/wherry/test/fault"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 var plans = flag.Int("plans", 6, "how many plans TestFaults tries; 0 means all")
@@ -19,6 +20,7 @@ var plans = flag.Int("plans", 6, "how many plans TestFaults tries; 0 means all")
 // run must end with the same objects as the first. A failure prints the command that repeats its
 // plan. To cover more, add a step. See also docs/faults.md.
 func TestFaults(t *testing.T) {
+	harness.Need(t, harness.Snapshots)
 	t.Parallel()
 	db := newDatabase("default")
 

@@ -77,6 +77,7 @@ func awaitCompletion(t *testing.T, job *batchv1.Job) {
 // Another Job of the same owner, such as a nightly backup, neither holds back a migration while it
 // runs, nor is pruned when it has completed.
 func TestNightlyJobIsNeitherAwaitedNorDeleted(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	startOperator(t, ns)
@@ -137,6 +138,7 @@ func (c countingClient) Get(ctx context.Context, key client.ObjectKey, obj clien
 
 // Neither an unrelated Job nor the migration of a neighbour reconciles a Database.
 func TestJobsOfOthersStartNoReconcile(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	var reconciles atomic.Int64
@@ -160,6 +162,7 @@ func TestJobsOfOthersStartNoReconcile(t *testing.T) {
 
 // A running migration is neither pruned nor overtaken when the image changes again.
 func TestRunningMigrationIsAwaited(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		database, nextImage string
@@ -186,6 +189,7 @@ func TestRunningMigrationIsAwaited(t *testing.T) {
 // A restore gives the Database a new UID, and can rewrite the owner references to match. An
 // unfinished migration from the backup must still hold back the next one.
 func TestRestoredMigrationIsAwaited(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	oldNamespace, ns := createNamespace(t), createNamespace(t)
 	startOperator(t, oldNamespace)
@@ -209,6 +213,7 @@ func TestRestoredMigrationIsAwaited(t *testing.T) {
 // The migrations of Wherry 0.21.0's example have no label. Such a Job must not run again while its
 // image is the current one, and must be pruned afterwards.
 func TestUnlabelledMigrationDoesNotRunAgain(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	startOperator(t, ns)
@@ -229,6 +234,7 @@ func TestUnlabelledMigrationDoesNotRunAgain(t *testing.T) {
 
 // An unlabelled migration that is still running holds back the rollout of its own image.
 func TestRunningMigrationWithoutLabelIsAwaited(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	startOperator(t, ns)

@@ -42,7 +42,7 @@ var (
 	scheme *runtime.Scheme
 
 	// hasCluster is false under "make test-stock", whose plain kube-apiserver has no controllers.
-	hasCluster = os.Getenv("WHERRY_STOCK_SCENARIOS") == ""
+	hasCluster = !harness.IsStock()
 )
 
 func newEnvironment() *envtest.Environment {

@@ -86,6 +86,7 @@ func jobImages(t *testing.T, namespace string) (images []string) {
 // A Database is created, changed, deleted and created again, under the strictest Pod Security
 // level.
 func TestLifeOfADatabase(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ctx, ns := t.Context(), createNamespace(t)
 	harness.Must(t, mergePatch(t, &corev1.Namespace{ObjectMeta: objectMeta("", ns)},
@@ -136,6 +137,7 @@ func TestLifeOfADatabase(t *testing.T) {
 
 // The new image must not run on tables that its migration has not brought up to date.
 func TestFailedMigrationHoldsBackTheApplication(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ctx, ns := t.Context(), createNamespace(t)
 	startOperator(t, ns)

@@ -19,6 +19,7 @@ import (
 // If the pods of a new image fail after its migration, the user goes back to the old image. The
 // old migration must not run again, because it could fail on the new tables and block the rollback.
 func TestRollbackRunsNoMigration(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	startOperator(t, ns)

@@ -15,6 +15,7 @@ import (
 // When a broken pod template of the server's StatefulSet is repaired, its pod is replaced. With the
 // default podManagementPolicy, Kubernetes would wait forever for the broken pod to become ready.
 func TestBrokenServerPodIsReplaced(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	startOperator(t, ns)

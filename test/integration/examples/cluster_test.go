@@ -23,6 +23,7 @@ import (
 // cluster starts a simulated cluster without these controllers, and returns a client and the argument that leads the example there.
 func cluster(t *testing.T, without ...string) (client.Client, string) {
 	t.Helper()
+	harness.Need(t, harness.Cluster)
 	env := &envtest.Environment{Cluster: true, WithoutControllers: without}
 	config := harness.Start(t, env)
 	c, err := client.New(config, client.Options{})

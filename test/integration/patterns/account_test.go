@@ -81,6 +81,7 @@ func newInsideFixture(t *testing.T) *insideFixture {
 }
 
 func newInsideFixtureWithTimeout(t *testing.T, timeout time.Duration) *insideFixture {
+	harness.Need(t, harness.Cluster)
 	ns := createNamespace(t)
 	f := &insideFixture{
 		T:         t,

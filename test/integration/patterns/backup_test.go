@@ -47,6 +47,7 @@ type backupFixture struct {
 
 // newBackupFixture creates the Backup and starts the operator. Its clock is at yesterday's noon.
 func newBackupFixture(t *testing.T, history int) *backupFixture {
+	harness.Need(t, harness.Cluster)
 	today := time.Now().Truncate(day)
 	b := &backupFixture{
 		Backup:        newNightlyBackup(createNamespace(t), history),

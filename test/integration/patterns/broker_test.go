@@ -34,6 +34,7 @@ import (
 
 // TestBroker checks what docs/patterns/members.md says. TestMain turns the gate MaxUnavailableStatefulSet off.
 func TestBroker(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T){
 		"rollout":              testBrokerRollsOneMemberAtATime,

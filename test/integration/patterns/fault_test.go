@@ -22,6 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/examples/patterns"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
 	"github.com/wherry-dev/wherry/test/fault"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 var plans = flag.Int("plans", 4, "how many plans TestFaults tries for each example; 0 means all")
@@ -33,6 +34,7 @@ var plans = flag.Int("plans", 4, "how many plans TestFaults tries for each examp
 //
 // It is not parallel, because Explore needs the server for itself.
 func TestFaults(t *testing.T) {
+	harness.Need(t, harness.Snapshots)
 	t.Run("backup", testBackupWithFaults)
 	t.Run("restart", testRestartWithFaults)
 	t.Run("account", testAccountWithFaults)
@@ -106,6 +108,7 @@ func testRestartWithFaults(t *testing.T) {
 // Explore reports a controller that retries an error forever. A terminal error that recurs because
 // of RequeueAfter is no such retry.
 func TestExploreAcceptsATerminalErrorWithATimer(t *testing.T) {
+	harness.Need(t, harness.Snapshots)
 	setup := func(mgr ctrl.Manager) error {
 		r := reconcile.AsReconciler(mgr.GetClient(), terminalReconciler{mgr.GetClient()})
 		return ctrl.NewControllerManagedBy(mgr).For(&api.Backup{}).Complete(r)

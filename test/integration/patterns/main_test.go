@@ -42,9 +42,8 @@ const day = 24 * time.Hour
 const inBackground = client.PropagationPolicy(metav1.DeletePropagationBackground)
 
 var (
-	// "make test-stock" sets the variable. It uses a plain kube-apiserver, which has no controllers.
 	env = &envtest.Environment{
-		Cluster:           os.Getenv("WHERRY_STOCK_SCENARIOS") == "",
+		Cluster:           !harness.IsStock(),
 		CRDDirectoryPaths: []string{"../../../examples/patterns/api/crds.yaml"},
 	}
 	scheme = apiutil.DefaultScheme()

@@ -36,6 +36,7 @@ import (
 // The package's server is the hub. The spoke has the hub's CRDs, so its garbage collector can look
 // for a RemoteApp.
 func TestChildrenInAnotherCluster(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	spokeEnv := &envtest.Environment{Cluster: true, CRDDirectoryPaths: env.CRDDirectoryPaths}
 	spoke, err := client.New(harness.Start(t, spokeEnv), client.Options{Scheme: scheme})

@@ -165,6 +165,7 @@ func (h *podHistory) await(t *testing.T, set *appsv1.StatefulSet, want podCounts
 // createReadyStatefulSet creates "db" in a new namespace, and waits until its pods are ready.
 func createReadyStatefulSet(t *testing.T, replicas int) (*appsv1.StatefulSet, *podHistory) {
 	t.Helper()
+	harness.Need(t, harness.Cluster)
 	set := newStatefulSet(createNamespace(t), int32(replicas))
 	pods := watchPods(t, set.Namespace)
 	create(t, set)
@@ -313,6 +314,7 @@ func TestRestartWaitsForTheOtherPods(t *testing.T) {
 // After its Job has failed, a Restart replaces no pod, and does not recreate the Job if it is
 // deleted.
 func TestFailedJobFailsTheRestart(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	ns := createNamespace(t)
 	pods := watchPods(t, ns)
@@ -353,6 +355,7 @@ func TestRejectedJobTimesOut(t *testing.T) {
 
 // With a TTL, the Job could vanish and run again. Without a deadline, it could outlast its phase.
 func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	restart := newRestart(createNamespace(t))
 	restart.Spec.Job = new(simulatedJob("complete"))
@@ -370,6 +373,7 @@ func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
 
 // A deleted Job is not recreated while its pod is stopping, or the step would run twice at once.
 func TestDeletedJobRunsAgainOnlyAfterItsPod(t *testing.T) {
+	harness.Need(t, harness.Cluster)
 	t.Parallel()
 	restart := newRestart(createNamespace(t))
 	restart.Spec.Job = new(simulatedJob("complete:1h,slow-stop"))

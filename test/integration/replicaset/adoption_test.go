@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // awaitController waits until the ReplicaSet is the controller of the pod.
@@ -267,6 +268,7 @@ var adoption = []behaviour{
 		f.expectReplicas(from, 1)
 	}},
 	{"pods can be moved to a ReplicaSet with another selector", func(f *fixture) {
+		harness.Need(f, harness.Collector)
 		rs := f.filledReplicaSet("web", 3)
 		chosen := f.podsOf(rs)[0]
 		f.merge(&chosen, `{"metadata":{"labels":{"version":"2"}}}`)

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // withFinalizer adds a finalizer to a ReplicaSet, so that it stays while it is being deleted.
@@ -45,6 +46,7 @@ func (f *fixture) awaitDeleted(obj client.Object) {
 // deletion contains the cases about deleting the ReplicaSet.
 var deletion = []behaviour{
 	{"background deletion deletes the pods", func(f *fixture) {
+		harness.Need(f, harness.Collector)
 		rs := f.filledReplicaSet("web", 3)
 		f.delete(rs, background)
 		f.awaitDeleted(rs)
@@ -57,6 +59,7 @@ var deletion = []behaviour{
 		})
 	}},
 	{"foreground deletion deletes the pods first, and they are not replaced", func(f *fixture) {
+		harness.Need(f, harness.Collector)
 		last := f.pod("last", finalized)
 		rs := f.filledReplicaSet("web", 3)
 		f.delete(rs, client.PropagationPolicy(metav1.DeletePropagationForeground))
@@ -79,6 +82,7 @@ var deletion = []behaviour{
 		f.awaitDeleted(rs)
 	}},
 	{"deletion with orphans leaves the pods for the next ReplicaSet", func(f *fixture) {
+		harness.Need(f, harness.Collector)
 		rs := f.filledReplicaSet("web", 2)
 		kept := names(f.podsOf(rs))
 		f.delete(rs, client.PropagationPolicy(metav1.DeletePropagationOrphan))
@@ -147,6 +151,7 @@ var deletion = []behaviour{
 		f.removeFinalizers(rs)
 	}},
 	{"a terminating namespace causes no ReplicaFailure condition", func(f *fixture) {
+		harness.Need(f, harness.NamespaceController)
 		rs := f.filledReplicaSet("web", 2)
 		stuck := f.pod("stuck", finalized, labelled("other"))
 		f.delete(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: f.namespace}})

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // failures contains the cases about requests that the server refuses.
@@ -83,6 +84,7 @@ var failures = []behaviour{
 		}
 	}},
 	{"refused deletions are reported and retried", func(f *fixture) {
+		harness.NeedKubernetes(f, 30, "ValidatingAdmissionPolicy")
 		rs := f.filledReplicaSet("web", 3)
 		policy := f.forbidDeletes()
 		f.scale(rs, 1)

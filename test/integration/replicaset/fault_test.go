@@ -15,12 +15,14 @@ import (
 	"github.com/wherry-dev/wherry/examples/replicaset/reconciler"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/fault"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 var plans = flag.Int("plans", 20, "how many plans TestFaults tries; 0 means all")
 
 // TestFaults wants the right number of pods after each step, whatever fails on the way.
 func TestFaults(t *testing.T) {
+	harness.Need(t, harness.Snapshots)
 	s, web := scheme(t), webPods(2)
 	fault.Explore(t, &envtest.Environment{ControlPlaneStartTimeout: startLimit}, fault.Scenario{
 		Options: ctrl.Options{Scheme: s},

@@ -13,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // scaling contains the cases about the number of pods and the template.
@@ -140,6 +142,7 @@ var scaling = []behaviour{
 		})
 	}},
 	{"a new ReplicaSet with the name of a deleted one", func(f *fixture) {
+		harness.Need(f, harness.Collector)
 		first := f.filledReplicaSet("web", 2)
 		f.delete(first, background)
 		second := f.filledReplicaSet("web", 3)

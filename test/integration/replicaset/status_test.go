@@ -10,6 +10,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 func minReady(seconds int32) func(*appsv1.ReplicaSet) {
@@ -77,6 +79,7 @@ var status = []behaviour{
 		}
 	}},
 	{"a terminating pod is replaced at once and counted as terminating", func(f *fixture) {
+		harness.NeedKubernetes(f, 35, "status.terminatingReplicas")
 		rs := f.filledReplicaSet("web", 2)
 		leaving := f.podsOf(rs)[0]
 		f.merge(&leaving, `{"metadata":{"finalizers":["example.com/hold"]}}`)
@@ -97,6 +100,7 @@ var status = []behaviour{
 		f.removeFinalizers(&leaving)
 	}},
 	{"pods with finalizers are counted as terminating", func(f *fixture) {
+		harness.NeedKubernetes(f, 35, "status.terminatingReplicas")
 		rs := f.filledReplicaSet("web", 2, func(rs *appsv1.ReplicaSet) { rs.Spec.Template.Finalizers = []string{"example.com/hold"} })
 		f.scale(rs, 0)
 		f.expectStatus(rs, 0, 0, 0, 0, 2)

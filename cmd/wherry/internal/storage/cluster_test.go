@@ -45,6 +45,9 @@ type server struct {
 // startServer runs the embedded API server until the test ends.
 func startServer(t *testing.T, flags ...string) server {
 	t.Helper()
+	if os.Getenv("WHERRY_STOCK_MINOR") != "" {
+		t.Skip("always starts the embedded server, which make test-stock does not test")
+	}
 	program := os.Getenv("WHERRY_APISERVER")
 	if program == "" {
 		var err error
