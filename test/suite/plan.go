@@ -102,36 +102,20 @@ func groupMembers(root string, groups []group) ([][]string, error) {
 func selectPackages(root string, patterns []string) ([]string, error) {
 	var selected []string
 	for _, pattern := range patterns {
-		for _, current := range currentPatterns(root, path.Clean(filepath.ToSlash(pattern))) {
-			folders, err := packageFolders(root, current)
-			if err != nil {
-				return nil, err
-			}
-			module, err := moduleFolder(root, folders[0])
-			if err != nil {
-				return nil, err
-			}
-			if !slices.ContainsFunc(table, func(g group) bool { return g.dir == module }) {
-				return nil, fmt.Errorf("%s: no step of the suite tests its module", pattern)
-			}
-			selected = append(selected, folders...)
+		folders, err := packageFolders(root, path.Clean(filepath.ToSlash(pattern)))
+		if err != nil {
+			return nil, err
 		}
+		module, err := moduleFolder(root, folders[0])
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(table, func(g group) bool { return g.dir == module }) {
+			return nil, fmt.Errorf("%s: no step of the suite tests its module", pattern)
+		}
+		selected = append(selected, folders...)
 	}
 	return selected, nil
-}
-
-// currentPatterns keeps patterns working whose tests have moved: from the root to test/repository, and from test to test/integration.
-func currentPatterns(root, pattern string) []string {
-	if pattern == "." {
-		return []string{".", "test/repository"}
-	}
-	if rest, inTestFolder := strings.CutPrefix(pattern, "test/"); inTestFolder {
-		name, _, _ := strings.Cut(rest, "/")
-		if _, err := os.Stat(filepath.Join(root, "test", "integration", name)); err == nil && name != "..." {
-			return []string{"test/integration/" + rest}
-		}
-	}
-	return []string{pattern}
 }
 
 // packageFolders returns the folders of the packages that a clean pattern matches, at least one. As for go test, "..." does not match
