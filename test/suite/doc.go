@@ -19,7 +19,6 @@
 // only skipped tests.
 // With -n, it prints the plan and runs nothing. The table in table.go says how each package is tested.
 //
-// The short form leaves out a package that has passed before with the same code, files, settings and API server. A package whose
-// tests may run a program or read another folder runs again after any change in the checkout. With a flag for another form, only the
-// root module's results are reused.
+// In the root module, go test reuses results as usual. Elsewhere, only the short form reuses them, and only while the whole checkout,
+// the settings and the API server are unchanged.
 package main

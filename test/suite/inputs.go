@@ -17,7 +17,7 @@ import (
 	"strings"
 )
 
-// This file makes it safe to reuse cached test results.
+// This file makes it safe to reuse cached test results outside the root module.
 //
 // go test reuses a result as long as the test binary is unchanged, along with whatever the tests
 // read from the environment and from files in their module. However, it doesn't track what TestMain
@@ -25,9 +25,8 @@ import (
 // compute a fingerprint of those inputs, and withInputs adds it to the cache key. The fingerprint
 // errs on the side of including too much, which only costs an extra run.
 
-// setInputs assigns each job a fingerprint of its inputs. Every package depends on the API server
-// binary, the environment and its own directory, but a package whose tests may read other
-// directories depends on the whole checkout.
+// setInputs assigns the jobs a fingerprint of the API server binary, the environment and the whole
+// checkout, because any test may read or build any part of it.
 func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 	if os.Getenv("USE_EXISTING_CLUSTER") != "" {
 		return nil // an external cluster has no fingerprint, so no result is reused
@@ -42,16 +41,9 @@ func setInputs(ctx context.Context, root, server string, jobs []*job) error {
 		return err
 	}
 
-	analysis := newReach(root)
+	inputs := fmt.Sprintf("%x", sha256.Sum256([]byte(machine+checkout)))
 	for _, j := range jobs {
-		files := checkout
-		if j.packageDir != "" && !analysis.leavesFolder(j.packageDir) {
-			files, err = fingerprintFolder(filepath.Join(root, j.packageDir))
-			if err != nil {
-				return err
-			}
-		}
-		j.inputs = fmt.Sprintf("%x", sha256.Sum256([]byte(machine+files)))
+		j.inputs = inputs
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func write(t *testing.T, name, text string) {
 }
 
 // A cached result may be reused only while its inputs are unchanged, including those that go test
-// does not track. The package "inside" reads only its own directory, and "outside" may read others.
+// does not track.
 func TestResultsAreReused(t *testing.T) {
 	dir, programs := t.TempDir(), t.TempDir()
 	t.Setenv("USE_EXISTING_CLUSTER", "")
@@ -42,9 +42,7 @@ func TestResultsAreReused(t *testing.T) {
 	writeFile := func(name, text string) { write(t, filepath.Join(dir, name), text) }
 	writeFile("m/go.mod", "module "+modulePath+"/m\n")
 	writeFile("m/inside/a_test.go", `package a; import "testing"; func TestA(*testing.T) {}`)
-	// The path with ".." marks this package as one that reads other directories.
-	writeFile("m/outside/b_test.go",
-		`package b; import "testing"; const template = "../../template"; func TestB(*testing.T) {}`)
+	writeFile("m/other/b_test.go", `package b; import "testing"; func TestB(*testing.T) {}`)
 	writeFile("template", "1")
 	writeFile("bin/server", "1")
 
@@ -54,7 +52,7 @@ func TestResultsAreReused(t *testing.T) {
 		jobs := jobsOf(dir, []step{{
 			dir:      "m",
 			flags:    []string{"-vet=off", "-skip=TestC"}, // withInputs must extend this -skip
-			packages: []string{"./inside", "./outside"},
+			packages: []string{"./inside", "./other"},
 		}})
 		must(t, setInputs(t.Context(), dir, filepath.Join(dir, "bin", "server"), jobs))
 		var out strings.Builder
@@ -73,8 +71,8 @@ func TestResultsAreReused(t *testing.T) {
 	writeFile("bin/server", "2")
 	expect.Equal(t, "cached after a new API server", countCached(), 0)
 
-	writeFile("template", "2") // affects only the package "outside"
-	expect.Equal(t, "cached after a change outside the module", countCached(), 1)
+	writeFile("template", "2")
+	expect.Equal(t, "cached after a change outside the module", countCached(), 0)
 
 	writeFile("m/inside/testdata/bin/crd.yaml", "1") // in testdata, bin is not build output
 	expect.Equal(t, "cached after new test data", countCached(), 0)
@@ -88,28 +86,4 @@ func TestResultsAreReused(t *testing.T) {
 	t.Setenv("USE_EXISTING_CLUSTER", "true")
 	expect.Equal(t, "cached with an existing cluster", countCached(), 0)
 	expect.Equal(t, "cached with the same cluster again", countCached(), 0)
-}
-
-// leavesFolder must recognize which packages of this repository may read outside their directory.
-func TestWhichTestsLeaveTheirFolder(t *testing.T) {
-	packages := newReach(root)
-	for folder, want := range map[string]bool{
-		"test/integration/client":       false,
-		"test/integration/tracking":     false,
-		"test/apiserver/internal/nodes": false,
-		"test/envtest":                  true, // runs programs other than the server
-		"test/integration/conformance":  true, // reads a file of the root module
-		"test/integration/examples":     true, // builds the examples
-		"test/repository":               true,
-		"test/release":                  true,
-		"test/apiparity":                true,
-		"cmd/wherry":                    true,
-		"examples/operator/test/e2e":    true,
-		"test/operatortest":             true, // only through its imports
-		"nowhere":                       true, // cannot be read, so it gets the safe answer
-	} {
-		if got := packages.leavesFolder(folder); got != want {
-			t.Errorf("%s: got %t, want %t", folder, got, want)
-		}
-	}
 }

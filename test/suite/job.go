@@ -29,7 +29,7 @@ type job struct {
 }
 
 // jobsOf divides steps into jobs, slowest first. Each package with tests gets its own job, so that
-// it is timed and fingerprinted separately. The exception is the root module, which is a single job
+// it is timed separately. The exception is the root module, which is a single job
 // because its packages are quick and go test tracks all of their inputs.
 func jobsOf(root string, steps []step) []*job {
 	var jobs []*job

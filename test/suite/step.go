@@ -16,6 +16,9 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/compiler"
 )
 
+// modulePath is the import path of the root of the repository.
+const modulePath = "github.com/wherry-dev/wherry"
+
 // step is a set of packages of one module that are tested with the same flags.
 type step struct {
 	name     string   // describes the tests
