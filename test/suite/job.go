@@ -58,11 +58,7 @@ func jobsOf(root string, steps []step) []*job {
 // rank returns the job's position in the start order. Jobs that are not listed in slowest come
 // last.
 func (j *job) rank() int {
-	folder := j.packageDir
-	if j.dir == "." {
-		folder = "."
-	}
-	if i := slices.Index(slowest, folder); i >= 0 {
+	if i := slices.IndexFunc(slowest, j.tests); i >= 0 {
 		return i
 	}
 	return len(slowest)
@@ -70,10 +66,14 @@ func (j *job) rank() int {
 
 // excludes reports whether two jobs must not run at the same time.
 func (j *job) excludes(other *job) bool {
-	hasBoth := func(set []string) bool {
-		return slices.Contains(set, j.packageDir) && slices.Contains(set, other.packageDir)
-	}
-	return slices.ContainsFunc(exclusive, hasBoth)
+	return slices.ContainsFunc(exclusive, func(set []string) bool {
+		return slices.ContainsFunc(set, j.tests) && slices.ContainsFunc(set, other.tests)
+	})
+}
+
+// tests reports whether the job has the package in folder.
+func (j *job) tests(folder string) bool {
+	return slices.ContainsFunc(j.packages, func(pkg string) bool { return path.Join(j.dir, pkg) == folder })
 }
 
 // title names the job in the report.

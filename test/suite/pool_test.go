@@ -41,22 +41,29 @@ func TestJobsCoverThePlan(t *testing.T) {
 	}
 }
 
-// nextJob picks the first waiting job that conflicts with no running one, if the pool has room.
+// nextJob picks the first waiting job that conflicts with no running one, if the pool has room. The
+// jobs are those of the real table, in which the root module's packages share a job.
 func TestNextJob(t *testing.T) {
 	const none = -1
-	// first and second must not run at the same time.
-	first, second := &job{packageDir: exclusive[0][0]}, &job{packageDir: exclusive[0][1]}
-	plain := &job{packageDir: "plain"}
-	fullPool := slices.Repeat([]*job{plain}, jobsAtOnce)
+	steps, err := plan(root, longMode, nil)
+	must(t, err)
+	jobs := map[string]*job{}
+	for _, j := range jobsOf(root, steps) {
+		jobs[j.title()] = j
+	}
+	release, ship, keep := jobs["./test/release"], jobs["./test/integration/ship"], jobs["./test/integration/keep"]
+	rootModule, simulated := jobs["the root module, with the race detector"], jobs["./cache and ./manager/shards"]
 
 	for name, test := range map[string]struct {
 		waiting, running []*job
 		want             int // index in waiting
 	}{
-		"no conflict":      {waiting: []*job{first, second}, running: []*job{plain}, want: 0},
-		"skips a conflict": {waiting: []*job{second, plain}, running: []*job{first}, want: 1},
-		"only a conflict":  {waiting: []*job{second}, running: []*job{first}, want: none},
-		"full pool":        {waiting: []*job{first}, running: fullPool, want: none},
+		"no conflict":                  {waiting: []*job{release, ship}, running: []*job{keep}, want: 0},
+		"skips a conflict":             {waiting: []*job{ship, keep}, running: []*job{release}, want: 1},
+		"the root module waits":        {waiting: []*job{rootModule}, running: []*job{release}, want: none},
+		"the root module is awaited":   {waiting: []*job{ship}, running: []*job{rootModule}, want: none},
+		"another job of the same root": {waiting: []*job{simulated}, running: []*job{rootModule}, want: 0},
+		"full pool":                    {waiting: []*job{release}, running: slices.Repeat([]*job{keep}, jobsAtOnce), want: none},
 	} {
 		if got := nextJob(test.waiting, test.running); got != test.want {
 			t.Errorf("%s: got %d, want %d", name, got, test.want)

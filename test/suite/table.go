@@ -132,9 +132,9 @@ var table = []group{
 }
 
 // slowest lists the packages to start first, so that none of them is left running alone at the end.
-// "." stands for the whole root module.
+// A package of the root module stands for its whole job.
 var slowest = []string{
-	"test/release", "test/fault", ".", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
+	"test/release", "test/fault", "cache", ".", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
 	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager",
 	"test/integration/cache", "test/integration/hosted", "test/integration/keep",
 	"test/integration/examples", "examples/operator/test/e2e", "test/integration/situations",
@@ -146,8 +146,8 @@ var slowest = []string{
 var exclusive = [][]string{
 	// Their programs listen on fixed ports.
 	{"test/bench", "test/bench/programs/operator"},
-	// They install helm. The root module does so for the chart in cmd/ship.
-	{"test/release", "test/integration/ship", "."},
+	// They install helm.
+	{"test/release", "test/integration/ship", "cmd/ship/internal/chart"},
 	// They build the same binary.
 	{"test/operatortest", "test/operatortest/internal/rehearsal", "examples/operator/test/e2e"},
 }
