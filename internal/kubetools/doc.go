@@ -1,5 +1,5 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package kubetools provides kubectl, helm and Gitea to the tests of Wherry that run them.
+// Package kubetools installs the programs that Wherry's tests run, such as kubectl, helm and Gitea.
 package kubetools

@@ -7,9 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,38 +25,80 @@ func Helm() error {
 			errs = append(errs, os.Unsetenv(name))
 		}
 	}
-	return errors.Join(append(errs, provide("helm", "kubernetes-helm"))...)
+	return errors.Join(append(errs, provide("helm"))...)
 }
 
 // Kubectl adds a missing kubectl to PATH, as provide does.
-func Kubectl() error { return provide("kubectl", "kubernetes-client") }
+func Kubectl() error { return provide("kubectl") }
 
 // Gitea adds a missing gitea to PATH, as provide does.
-func Gitea() error { return provide("gitea", "gitea=1.25.5") }
+func Gitea() error { return provide("gitea") }
 
-// provide installs a missing program from conda-forge into the user's cache directory, and adds it
-// to PATH. Without micromamba it does nothing.
-func provide(program, condaPackage string) error {
-	if isInstalled(program) || !isInstalled("micromamba") {
+// provide adds a missing program to PATH, as Path does. Without micromamba it does nothing.
+func provide(program string) error {
+	if !isInstalled("micromamba") {
 		return nil
 	}
-
-	cache, err := os.UserCacheDir()
+	path, err := Path(context.Background(), program)
 	if err != nil {
 		return err
 	}
-	prefix := filepath.Join(cache, "wherry-tools", program)
-	if !isInstalled(filepath.Join(prefix, "bin", program)) {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-		defer cancel()
-		out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
-			"--override-channels", "--channel", "conda-forge", condaPackage).CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("put %s into PATH; micromamba could not get it from conda-forge: %w\n%s", program, err, out)
+	return os.Setenv("PATH", path)
+}
+
+// Path returns a value for PATH that has the programs, after installing the missing ones.
+func Path(ctx context.Context, programs ...string) (string, error) {
+	path := os.Getenv("PATH")
+	for _, program := range programs {
+		if isInstalled(program) {
+			continue
 		}
+		dir, err := Install(ctx, program, map[string]string{program: condaPackage(program)})
+		if err != nil {
+			return "", fmt.Errorf("put %s into PATH: %w", program, err)
+		}
+		path += string(os.PathListSeparator) + dir
+	}
+	return path, nil
+}
+
+// condaPackage returns the package of conda-forge that has a program.
+func condaPackage(program string) string {
+	switch program {
+	case "helm":
+		return "kubernetes-helm"
+	case "kubectl":
+		return "kubernetes-client"
+	case "gitea":
+		return "gitea=1.25.5"
+	}
+	return program
+}
+
+// Install returns a directory in the user's cache that has some programs. packages maps each of
+// them to its package in conda-forge, from which micromamba installs them unless all are there.
+// Calls with the same name share the directory, and must not run at the same time.
+func Install(ctx context.Context, name string, packages map[string]string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	prefix := filepath.Join(cache, "wherry-tools", name)
+	dir := filepath.Join(prefix, "bin")
+	isMissing := func(program string) bool { return !isInstalled(filepath.Join(dir, program)) }
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(packages)), isMissing) {
+		return dir, nil
 	}
 
-	return os.Setenv("PATH", os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Join(prefix, "bin"))
+	wanted := slices.Sorted(maps.Values(packages))
+	fmt.Fprintf(os.Stderr, "Installing %s from conda-forge into %s\n", strings.Join(wanted, ", "), prefix)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	args := []string{"create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge"}
+	if out, err := exec.CommandContext(ctx, "micromamba", append(args, wanted...)...).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("install %s from conda-forge with micromamba: %w\n%s", name, err, out)
+	}
+	return dir, nil
 }
 
 func isInstalled(program string) bool {

@@ -6,55 +6,29 @@
 package main
 
 import (
-	"context"
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-)
 
-// condaPackages has the programs that the tests run, with their packages in conda-forge.
-var condaPackages = map[string]string{
-	"kubectl": "kubernetes-client", "helm": "kubernetes-helm", "curl": "curl", "crane": "crane", "openssl": "openssl", "zsh": "zsh",
-}
+	"github.com/wherry-dev/wherry/internal/kubetools"
+)
 
 // installing keeps parallel tests from installing the same program at once.
 var installing sync.Mutex
 
-// pathWithTools returns a PATH with all programs of condaPackages. It installs missing ones into
-// the user's cache.
+// pathWithTools returns a PATH with all programs that the tests run.
 func pathWithTools(t *testing.T) string {
 	installing.Lock()
 	defer installing.Unlock()
 
-	path := os.Getenv("PATH")
-	for program, pkg := range condaPackages {
-		if _, err := exec.LookPath(program); err == nil {
-			continue
-		}
-
-		cache, err := os.UserCacheDir()
-		must(t, err)
-		prefix := filepath.Join(cache, "wherry-tools", program)
-		path += ":" + filepath.Join(prefix, "bin")
-		if _, err := os.Stat(filepath.Join(prefix, "bin", program)); err == nil {
-			continue
-		}
-
-		ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
-		out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
-			"--override-channels", "--channel", "conda-forge", pkg).CombinedOutput()
-		cancel()
-		if err != nil {
-			t.Fatalf("put %s into PATH, or install micromamba, which gets it from conda-forge: %v\n%s", program, err, out)
-		}
-	}
+	path, err := kubetools.Path(t.Context(), "kubectl", "helm", "curl", "crane", "openssl", "zsh")
+	must(t, err)
 	return path
 }
 

@@ -59,7 +59,8 @@ func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 
 	// install puts fake binaries where findReleases looks before it downloads anything.
 	install := func(kubernetes, etcd string) {
-		bin := filepath.Join(cache, "wherry-stock", kubernetes, "bin")
+		bin := filepath.Join(cache, "wherry-tools", "kubernetes-"+kubernetes, "bin")
+		writeProgramPrinting(t, filepath.Join(bin, "kubectl"), "")
 		writeProgramPrinting(t, filepath.Join(bin, "kube-apiserver"), "Kubernetes v"+kubernetes)
 		writeProgramPrinting(t, filepath.Join(bin, "etcd"), "etcd Version: "+etcd)
 	}

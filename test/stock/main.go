@@ -84,13 +84,7 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 			return err
 		}
 		for _, r := range s.runsOn(releases) {
-			j := job{suite: s, release: r, program: program, pattern: pattern}
-			if s.runsTools {
-				if j.kubectl, err = r.provideTools(ctx); err != nil {
-					return err
-				}
-			}
-			jobs = append(jobs, j)
+			jobs = append(jobs, job{suite: s, release: r, program: program, pattern: pattern, kubectl: r.folder})
 		}
 	}
 

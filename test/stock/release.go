@@ -5,12 +5,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/wherry-dev/wherry/internal/kubetools"
@@ -20,8 +18,6 @@ import (
 const (
 	// envFolders names the environment variable that lists directories with kube-apiserver and etcd.
 	envFolders = "WHERRY_STOCK"
-	// installTimeout is the time limit for installing one version.
-	installTimeout = 10 * time.Minute
 
 	installAdvice = "set " + envFolders + " to a directory with kube-apiserver and etcd, " +
 		"such as the one that `setup-envtest use -p path 1.34` prints; " +
@@ -70,9 +66,11 @@ func findReleases(ctx context.Context, workDir string) ([]release, error) {
 	useDefaults := len(folders) == 0
 	if useDefaults {
 		for _, version := range testedVersions {
-			folder, err := install(ctx, version)
+			folder, err := kubetools.Install(ctx, "kubernetes-"+version, map[string]string{
+				"kube-apiserver": "kubernetes-server=" + version, "kubectl": "kubernetes-client=" + version, "etcd": "etcd=3.4",
+			})
 			if err != nil {
-				return nil, fmt.Errorf("install Kubernetes %s: %w: %s", version, err, installAdvice)
+				return nil, fmt.Errorf("%w: %s", err, installAdvice)
 			}
 			folders = append(folders, folder)
 		}
@@ -131,63 +129,3 @@ func minorVersion(ctx context.Context, folder string) (minor int, err error) {
 	return minor, nil
 }
 
-// install returns the folder of a version in the user's cache, after installing it if necessary.
-func install(ctx context.Context, version string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	prefix := filepath.Join(cache, "wherry-stock", version)
-	folder := filepath.Join(prefix, "bin")
-	if _, err := minorVersion(ctx, folder); err == nil {
-		return folder, nil
-	}
-
-	return folder, create(ctx, prefix, "kubernetes-server="+version, "etcd=3.4")
-}
-
-// provideTools returns a directory with the kubectl of the release's version, after installing it if
-// necessary. It also installs a missing helm, which the jobs would otherwise do at the same time.
-func (r release) provideTools(ctx context.Context) (folder string, err error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	version := fmt.Sprintf("1.%d", r.minor)
-	prefix := filepath.Join(cache, "wherry-tools", "kubectl-"+version)
-
-	folder = r.folder
-	if !hasKubectl(folder) {
-		folder = filepath.Join(prefix, "bin")
-	}
-	if !hasKubectl(folder) {
-		if err := create(ctx, prefix, "kubernetes-client="+version); err != nil {
-			return "", fmt.Errorf("install kubectl %s: %w: put it into %s", version, err, r.folder)
-		}
-	}
-
-	fmt.Printf("kubectl for Kubernetes %s is in %s\n", version, folder)
-	return folder, kubetools.Helm()
-}
-
-func hasKubectl(folder string) bool {
-	_, err := exec.LookPath(filepath.Join(folder, "kubectl"))
-	return err == nil
-}
-
-// create installs packages from conda-forge into prefix.
-func create(ctx context.Context, prefix string, packages ...string) error {
-	// The caller's check may have failed because of Ctrl-C, which must not start an installation.
-	micromamba, err := exec.LookPath("micromamba")
-	if err := errors.Join(err, ctx.Err()); err != nil {
-		return err
-	}
-
-	fmt.Printf("Installing %s from conda-forge into %s\n", strings.Join(packages, " and "), prefix)
-	ctx, cancel := context.WithTimeout(ctx, installTimeout)
-	defer cancel()
-	args := []string{"create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge"}
-	cmd := exec.CommandContext(ctx, micromamba, append(args, packages...)...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	return cmd.Run()
-}

@@ -146,8 +146,8 @@ var slowest = []string{
 var exclusive = [][]string{
 	// Their programs listen on fixed ports.
 	{"test/bench", "test/bench/programs/operator"},
-	// They install helm.
-	{"test/release", "test/integration/ship", "cmd/ship/internal/chart"},
+	// They install helm or kubectl.
+	{"test/release", "test/integration/ship", "test/integration/cluster", "cmd/ship/internal/chart"},
 	// They build the same binary.
 	{"test/operatortest", "test/operatortest/internal/rehearsal", "examples/operator/test/e2e"},
 }
