@@ -8,6 +8,7 @@
 //
 //	suite                      the short form of the tests, as in make test
 //	suite -gate                what .ci/run adds to that, as in make test-gate
+//	suite -stock [-oldest]     the integration tests on stock servers, as in make test-stock
 //	suite -long                long forms, the race detector and the remaining packages, as in make test-long
 //	suite -long -part PART     those of one part of .ci/full
 //	suite -before-long         the short form without the packages of -long, as in .ci/full

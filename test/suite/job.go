@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/stock"
 )
 
 // job is a single go test invocation for some of a step's packages. A step is a set of packages in
@@ -26,6 +28,8 @@ type job struct {
 	// inputs is a fingerprint of the inputs that go test's cache does not track; see setInputs. If it
 	// is empty, no cached result is used outside the root module.
 	inputs string
+	// server is the stock server to test on, or nil for the embedded one.
+	server *stock.Server
 }
 
 // jobsOf divides steps into jobs, slowest first. Each package with tests gets its own job, so that
@@ -96,7 +100,15 @@ func (j *job) title() string {
 	if slices.Contains(j.flags, "-race") {
 		title += ", with the race detector"
 	}
-	return title
+	return title + j.onVersion()
+}
+
+// onVersion returns a suffix that names the job's stock server, if it has one.
+func (j *job) onVersion() string {
+	if j.server == nil {
+		return ""
+	}
+	return fmt.Sprintf(", on Kubernetes 1.%d", j.server.Minor)
 }
 
 // args returns the arguments for the go command. pattern is passed to -run, and all disables
@@ -145,6 +157,9 @@ type outcome struct {
 func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
 	start := time.Now()
 	cmd := j.command(ctx, p.root, j.args(p.pattern, p.report.all))
+	if j.server != nil {
+		cmd.Env = append(cmd.Env, j.server.Environment()...)
+	}
 	cmd.Stderr = p.report.stderr
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {

@@ -6,6 +6,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wherry-dev/wherry/internal/shellword"
 )
@@ -14,12 +15,14 @@ import (
 // below refer to two CI scripts: .ci/run is the presubmit check, and .ci/full is the complete one.
 type mode struct {
 	target       string           // the make target that selects this mode
-	groups       []group          // those of table.go or of gate.go
+	groups       []group          // those of table.go, gate.go or stock.go
 	timeout      string           // for each package; after it, go test prints all stacks
 	runs         func(group) bool // whether a group runs if the user names no packages
 	race         func(group) bool // whether a group runs with the race detector
 	all          bool             // run without -short
 	reuse        bool             // use cached results outside the root module too; see setInputs
+	stock        bool             // run on stock servers instead of the embedded one
+	oldest       bool             // install only the oldest of them
 	omitTimes    bool             // leave out the table of times, except with -v
 	vet          string           // the value of go test -vet
 	announcement string           // what a whole run does and how long it takes
@@ -57,6 +60,19 @@ var (
 		announcement: "Running the race detector, the check of the API, and chosen long tests.",
 	}
 
+	// stockMode runs the tests that need a server on unmodified kube-apiserver binaries.
+	stockMode = mode{
+		target: "test-stock", groups: onStock, timeout: "40m",
+
+		runs:  allGroups,
+		race:  noGroups,
+		all:   true,
+		stock: true,
+		vet:   "off",
+
+		announcement: "Running the integration tests on stock servers.",
+	}
+
 	// beforeLongMode is the make test that .ci/full runs before make test-long. It leaves out the
 	// groups that longMode runs, so that none is tested twice.
 	beforeLongMode = mode{
@@ -78,7 +94,7 @@ var (
 		all:  true,
 		vet:  "off",
 
-		announcement: "Running long forms, generated cases, the race detector and the tests of our tools: 25 minutes or more on 2 cores.",
+		announcement: "Running long forms, generated cases, the race detector and the tests of our tools: about two hours on 2 cores.",
 	}
 
 	// fullMode runs every group, and extends the race detector to the whole "test" module.
@@ -90,7 +106,7 @@ var (
 		all:  true,
 		vet:  "all",
 
-		announcement: "Running every test in full: 30 minutes or more on 2 cores.",
+		announcement: "Running every test in full: two hours or more on 2 cores.",
 	}
 )
 
@@ -108,6 +124,16 @@ func (m mode) only(part string) (mode, error) {
 		return m, fmt.Errorf("make %s has no part %q: see test/suite/table.go", m.target, part)
 	}
 	return m, nil
+}
+
+// announce says what a whole run does, and which packages it omits.
+func (m mode) announce() {
+	fmt.Println(m.announcement)
+	for _, g := range m.groups {
+		if g.omitted {
+			fmt.Printf("Skipping %s in ./%s, because %s.\n", strings.Join(g.packages, " "), g.dir, g.name)
+		}
+	}
 }
 
 // command returns the make command that runs this mode with additional go test flags.

@@ -22,20 +22,24 @@ func plan(root string, m mode, patterns []string) ([]step, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted, err := selectPackages(root, patterns)
-	if err != nil {
-		return nil, err
-	}
 	inWholeRun := map[string]bool{}
 	for i, g := range m.groups {
 		for _, folder := range members[i] {
 			inWholeRun[folder] = inWholeRun[folder] || m.runs(g)
 		}
 	}
-	for _, folder := range wanted {
-		if _, known := inWholeRun[folder]; !known {
-			return nil, fmt.Errorf("make %s does not test ./%s: use make test-long", m.target, folder)
+
+	var wanted []string
+	for _, pattern := range patterns {
+		folders, err := packageFolders(root, path.Clean(filepath.ToSlash(pattern)))
+		if err != nil {
+			return nil, err
 		}
+		isKnown := func(folder string) bool { _, known := inWholeRun[folder]; return known }
+		if !slices.ContainsFunc(folders, isKnown) {
+			return nil, fmt.Errorf("make %s does not test %s; make test-all has all of Wherry's tests", m.target, pattern)
+		}
+		wanted = append(wanted, folders...)
 	}
 
 	var steps []step
@@ -88,7 +92,7 @@ func groupMembers(root string, groups []group) ([][]string, error) {
 				return nil, fmt.Errorf("the group %q in test/suite: %w", g.name, err)
 			}
 			for _, folder := range folders {
-				if g.again || !taken[folder] {
+				if !g.omitted && (g.again || !taken[folder]) {
 					members[i] = append(members[i], folder)
 				}
 				taken[folder] = taken[folder] || !g.again
@@ -96,26 +100,6 @@ func groupMembers(root string, groups []group) ([][]string, error) {
 		}
 	}
 	return members, nil
-}
-
-// selectPackages returns the folders of the packages that the patterns of a user match.
-func selectPackages(root string, patterns []string) ([]string, error) {
-	var selected []string
-	for _, pattern := range patterns {
-		folders, err := packageFolders(root, path.Clean(filepath.ToSlash(pattern)))
-		if err != nil {
-			return nil, err
-		}
-		module, err := moduleFolder(root, folders[0])
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(table, func(g group) bool { return g.dir == module }) {
-			return nil, fmt.Errorf("%s: no step of the suite tests its module", pattern)
-		}
-		selected = append(selected, folders...)
-	}
-	return selected, nil
 }
 
 // packageFolders returns the folders of the packages that a clean pattern matches, at least one. As for go test, "..." does not match

@@ -14,7 +14,7 @@ import (
 )
 
 // TestJobsCoverThePlan checks that dividing the steps loses no package, and that the lists in
-// table.go name packages with tests.
+// table.go and stock.go name packages with tests.
 func TestJobsCoverThePlan(t *testing.T) {
 	steps, err := plan(root, fullMode, nil)
 	must(t, err)
@@ -34,9 +34,9 @@ func TestJobsCoverThePlan(t *testing.T) {
 	}
 
 	tested := foldersWithTests(t)
-	for _, folder := range slices.Concat(slowest, slices.Concat(exclusive...)) {
+	for _, folder := range slices.Concat(slowest, onlyOnOldest, slices.Concat(exclusive...)) {
 		if !slices.Contains(tested, folder) {
-			t.Errorf("table.go names %s, which has no tests", folder)
+			t.Errorf("a list names %s, which has no tests", folder)
 		}
 	}
 }

@@ -13,8 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wherry-dev/wherry/internal/shellword"
 	"github.com/wherry-dev/wherry/test/internal/failure"
 	"github.com/wherry-dev/wherry/test/internal/progress"
+	"github.com/wherry-dev/wherry/test/internal/stock"
 )
 
 // event is a line of the output of go test -json; see go doc test2json.
@@ -107,7 +109,7 @@ func (r *report) addPackageOutput(id testID, line string) {
 	case strings.HasPrefix(line, `{"level":"info",`) && !id.job.isVerbose():
 		r.output[id] = append(r.output[id], line)
 	case strings.HasPrefix(line, "ok  \t"):
-		r.printf("%s", line)
+		r.printf("%s%s\n", strings.TrimSuffix(line, "\n"), id.job.onVersion())
 	default:
 		r.printOutput(id)
 		delete(r.output, id)
@@ -157,6 +159,9 @@ func (r *report) collect(e event) {
 	case e.Action == "fail":
 		build := failure.Event{Action: "output", Output: r.builds[testID{job: e.job, Package: e.FailedBuild}]}
 		t := failure.Transcript{Root: r.root, Package: e.job.folder(e.Package), Command: r.command, Events: append(r.events[pkg], build)}
+		if e.job.server != nil {
+			t.Command += " " + stock.EnvFolders + "=" + shellword.Quote(e.job.server.Folder)
+		}
 		r.failures = append(r.failures, t.Failures()...)
 		delete(r.events, pkg)
 	default:

@@ -14,6 +14,7 @@ type group struct {
 	flags     []string // for go test
 	longFlags []string // flags that the tests define, passed only in modes without -short
 	again     bool     // also take packages that another group has, to test them in a second way
+	omitted   bool     // take the packages without testing them; name gives the reason
 }
 
 // targets is a set of make targets. make test-all runs every group.
@@ -22,7 +23,7 @@ type targets int
 const (
 	inTest  targets = 1 << iota // make test, with -short
 	inLong                      // make test-long, without -short
-	inStock                     // make test-stock, which has its own plan
+	inStock                     // make test-stock, which has its own groups in stock.go
 )
 
 // table defines how each package is tested. A package belongs to the first group that matches it.
@@ -135,6 +136,7 @@ var table = []group{
 // A package of the root module stands for its whole job.
 var slowest = []string{
 	"test/release", "test/fault", "cache", ".", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
+	"test/integration/ship", "test/bench/stock",
 	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager",
 	"test/integration/cache", "test/integration/hosted", "test/integration/keep",
 	"test/integration/examples", "examples/operator/test/e2e", "test/integration/situations",

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package main
+package stock
 
 import (
 	"context"
@@ -67,25 +67,25 @@ func buildEtcd(ctx context.Context, workDir string) (string, error) {
 	cmd.Env = compiler.WithFewerCollections(cmd.Environ()) // less garbage collection in the compiler
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("build %s: %w: set %s to a directory with etcd %s or newer",
-			etcdPackage, err, envFolders, minStreamingEtcd)
+			etcdPackage, err, EnvFolders, minStreamingEtcd)
 	}
 	return built, nil
 }
 
-// requireTestedEtcd returns an error unless one of the releases runs on testedEtcd or a later
+// requireTestedEtcd returns an error unless one of the servers runs on testedEtcd or a later
 // version.
-func requireTestedEtcd(ctx context.Context, releases []release) error {
-	for _, r := range releases {
-		found, err := etcdVersion(ctx, r.etcd)
+func requireTestedEtcd(ctx context.Context, servers []Server) error {
+	for _, s := range servers {
+		found, err := etcdVersion(ctx, s.etcd)
 		if err != nil {
 			return err
 		}
 		if found.AtLeast(testedEtcd) {
-			fmt.Printf("Kubernetes 1.%d runs on etcd %s\n", r.minor, found)
+			fmt.Printf("Kubernetes 1.%d runs on etcd %s\n", s.Minor, found)
 			return nil
 		}
 	}
-	return fmt.Errorf("no tested version of Kubernetes runs on etcd %s or later: see etcdFor in test/stock/etcd.go",
+	return fmt.Errorf("no tested version of Kubernetes runs on etcd %s or later: see etcdFor in test/internal/stock/etcd.go",
 		testedEtcd)
 }
 

@@ -3,7 +3,7 @@
 
 //go:build unix
 
-package main
+package stock
 
 import (
 	"fmt"
@@ -53,11 +53,11 @@ func TestOldEtcdIsNotTaken(t *testing.T) {
 func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", "")
-	t.Setenv(envFolders, "")
+	t.Setenv(EnvFolders, "")
 	cache, err := os.UserCacheDir()
 	harness.Must(t, err)
 
-	// install puts fake binaries where findReleases looks before it downloads anything.
+	// install puts fake binaries where Find looks before it downloads anything.
 	install := func(kubernetes, etcd string) {
 		bin := filepath.Join(cache, "wherry-tools", "kubernetes-"+kubernetes, "bin")
 		writeProgramPrinting(t, filepath.Join(bin, "kubectl"), "")
@@ -68,12 +68,12 @@ func TestOneDefaultReleaseNeedsTheTestedEtcd(t *testing.T) {
 	for _, kubernetes := range testedVersions {
 		install(kubernetes, "3.5.21")
 	}
-	_, err = findReleases(t.Context(), t.TempDir())
+	_, err = Find(t.Context(), t.TempDir(), false)
 	expect.Contains(t, "error with only etcd 3.5", fmt.Sprint(err), "etcd 3.6 or later")
 
 	newestKubernetes := testedVersions[len(testedVersions)-1]
 	install(newestKubernetes, "3.6.0")
-	_, err = findReleases(t.Context(), t.TempDir())
+	_, err = Find(t.Context(), t.TempDir(), false)
 	harness.Must(t, err)
 }
 

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-package main
+package stock
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/wherry-dev/wherry/internal/kubetools"
@@ -16,15 +17,16 @@ import (
 )
 
 const (
-	// envFolders names the environment variable that lists directories with kube-apiserver and etcd.
-	envFolders = "WHERRY_STOCK"
+	// EnvFolders names the environment variable that lists directories with kube-apiserver and etcd.
+	EnvFolders = "WHERRY_STOCK"
 
-	installAdvice = "set " + envFolders + " to a directory with kube-apiserver and etcd, " +
+	installAdvice = "set " + EnvFolders + " to a directory with kube-apiserver and etcd, " +
 		"such as the one that `setup-envtest use -p path 1.34` prints; " +
 		"or leave it unset and install micromamba, which gets them from conda-forge"
 )
 
-// testedVersions are the versions of Kubernetes that are installed if no folder is named.
+// testedVersions are the versions of Kubernetes that are installed if no folder is named,
+// oldest first. conda-forge has none after 1.34.
 var testedVersions = []string{"1.29", "1.34"}
 
 // launcher is the script through which envtest starts kube-apiserver. An unmodified server really
@@ -36,33 +38,36 @@ exec "$KUBEBUILDER_ASSETS/kube-apiserver" "$@" --advertise-address=127.0.0.1 --e
 	--service-cluster-ip-range=127.1.0.0/24
 `
 
-// A release is one version of Kubernetes to test against: a kube-apiserver binary and its etcd.
-type release struct {
-	folder   string // the directory with the binaries
-	minor    int    // 29 for Kubernetes 1.29
+// A Server is one version of Kubernetes to test against: a kube-apiserver binary and its etcd.
+type Server struct {
+	Folder   string // the directory with the binaries
+	Minor    int    // 29 for Kubernetes 1.29
 	launcher string // the path of the script
 	etcd     string // the path of the program
 }
 
-// environment returns the variables that make the tests start this release, instead of using the
+// Environment returns the variables that make the tests start this server, instead of using the
 // embedded server or an existing cluster.
-func (r release) environment() []string {
+func (s Server) Environment() []string {
 	return []string{
-		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + r.etcd,
-		"KUBEBUILDER_ASSETS=" + r.folder, "TEST_ASSET_KUBE_APISERVER=" + r.launcher,
+		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + s.etcd,
+		"KUBEBUILDER_ASSETS=" + s.Folder, "TEST_ASSET_KUBE_APISERVER=" + s.launcher,
 		// Make an old etcd send progress notifications every second. kube-apiserver can't request them
 		// from it, and fails a watch without a resourceVersion unless one arrives within 3 s. Current
 		// etcd versions ignore this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
-		fmt.Sprint("WHERRY_STOCK_MINOR=", r.minor),
-		envFolders + "=" + r.folder, // for the tests of storageCommand
+		// For harness.Need, and for the tests of wherry migrate-storage, which don't use envtest.
+		fmt.Sprint("WHERRY_STOCK_MINOR=", s.Minor), EnvFolders + "=" + s.Folder,
+		// For the kubectl of the server's version.
+		"PATH=" + s.Folder + string(os.PathListSeparator) + os.Getenv("PATH"),
 	}
 }
 
-// findReleases returns the releases to test. It writes the launcher script into workDir, and builds
-// a newer etcd there if a release needs one.
-func findReleases(ctx context.Context, workDir string) ([]release, error) {
-	folders := filepath.SplitList(os.Getenv(envFolders))
+// Find returns the servers to test, oldest first. With oldestOnly, it installs only the oldest
+// tested version. It writes the launcher script into workDir, and builds a newer etcd there if a
+// server needs one.
+func Find(ctx context.Context, workDir string, oldestOnly bool) ([]Server, error) {
+	folders := filepath.SplitList(os.Getenv(EnvFolders))
 	useDefaults := len(folders) == 0
 	if useDefaults {
 		for _, version := range testedVersions {
@@ -73,11 +78,14 @@ func findReleases(ctx context.Context, workDir string) ([]release, error) {
 				return nil, fmt.Errorf("%w: %s", err, installAdvice)
 			}
 			folders = append(folders, folder)
+			if oldestOnly {
+				break
+			}
 		}
 	}
 
 	script := filepath.Join(workDir, "kube-apiserver")
-	var releases []release
+	var servers []Server
 	for _, folder := range folders {
 		if !filepath.IsAbs(folder) {
 			folder = filepath.Join("..", folder) // make runs in the root of the repository
@@ -96,17 +104,18 @@ func findReleases(ctx context.Context, workDir string) ([]release, error) {
 		if err != nil {
 			return nil, err
 		}
-		releases = append(releases, release{folder: folder, minor: minor, launcher: script, etcd: etcd})
+		servers = append(servers, Server{Folder: folder, Minor: minor, launcher: script, etcd: etcd})
 	}
 
-	// With -oldest there is only one release, which may use an old etcd.
-	if useDefaults && len(releases) > 1 {
-		err := requireTestedEtcd(ctx, releases)
+	slices.SortStableFunc(servers, func(a, b Server) int { return a.Minor - b.Minor })
+
+	if useDefaults && !oldestOnly {
+		err := requireTestedEtcd(ctx, servers)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return releases, os.WriteFile(script, []byte(launcher), 0o700)
+	return servers, os.WriteFile(script, []byte(launcher), 0o700)
 }
 
 // minorVersion checks that a folder has both programs, and returns the version of its
@@ -128,4 +137,3 @@ func minorVersion(ctx context.Context, folder string) (minor int, err error) {
 	}
 	return minor, nil
 }
-
