@@ -148,9 +148,9 @@ func withInputs(args []string, inputs string) []string {
 // outcome describes how a job ended. Its times include linking, as well as any servers and other
 // programs that the tests ran.
 type outcome struct {
-	job       *job
-	wall, cpu time.Duration
-	err       error
+	job  *job
+	took timing
+	err  error
 }
 
 // run runs go test and forwards its events.
@@ -174,7 +174,7 @@ func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
 	if err != nil {
 		err = fmt.Errorf("go test of %s: %w", j.title(), err)
 	}
-	return outcome{job: j, wall: time.Since(start), cpu: cpuTime(cmd), err: err}
+	return outcome{job: j, took: timing{what: j.title(), wall: time.Since(start), cpu: cpuTime(cmd)}, err: err}
 }
 
 // readEvents parses the output of go test -json and forwards each event until the output ends.

@@ -28,7 +28,6 @@ var jobsAtOnce = max(4, runtime.GOMAXPROCS(0)/2)
 // that share their flags) at a time, and shows progress meanwhile.
 func (p *pool) compile(ctx context.Context, steps []step) {
 	start := time.Now()
-	var cpu time.Duration
 	for i, s := range steps {
 		var begun packageCounter
 		describe := func() string {
@@ -38,10 +37,12 @@ func (p *pool) compile(ctx context.Context, steps []step) {
 			}
 			return text + time.Since(start).Round(time.Second).String()
 		}
-		p.report.showProgressDuring(func() { cpu += s.compile(ctx, p.root, &begun) }, describe)
+		var took timing
+		p.report.showProgressDuring(func() { took = s.compile(ctx, p.root, &begun) }, describe)
+		p.report.times = append(p.report.times, took)
 	}
 
-	p.report.printf("Compiling took %s, and %.0f s of CPU time.\n", time.Since(start).Round(time.Second), cpu.Seconds())
+	p.report.printf("Compiling took %s.\n", time.Since(start).Round(time.Second))
 }
 
 // run starts the jobs in order and passes their events to the report. Failed tests appear only in
@@ -74,7 +75,7 @@ func (p *pool) run(ctx context.Context, jobs []*job) error {
 			p.report.add(e)
 		case ended := <-outcomes:
 			running = slices.DeleteFunc(running, func(j *job) bool { return j == ended.job })
-			p.report.outcomes = append(p.report.outcomes, ended)
+			p.report.times = append(p.report.times, ended.took)
 			// The report already explains a job with failed tests.
 			if !p.report.failed[ended.job] {
 				errs = append(errs, ended.err)

@@ -55,7 +55,7 @@ type report struct {
 	running     map[testID]time.Time       // start times
 	failures    []failure.Failure
 	failed      map[*job]bool
-	outcomes    []outcome
+	times       []timing
 	cached      int      // packages whose earlier result was reused
 	tested      int      // packages that have passed with at least one test
 	passed      []string // the full names of tests
@@ -229,12 +229,12 @@ func (r *report) activity(j *job) string {
 	return fmt.Sprintf("running %s of %s for %s", latest.Test, j.folder(latest.Package), time.Since(r.running[latest]).Round(time.Second))
 }
 
-// printTimes prints the times of each job, the most expensive first.
+// printTimes prints the times of each job and of each step's compilation, the most expensive first.
 func (r *report) printTimes() {
-	slices.SortStableFunc(r.outcomes, func(a, b outcome) int { return cmp.Compare(b.cpu, a.cpu) })
+	slices.SortStableFunc(r.times, func(a, b timing) int { return cmp.Compare(b.cpu, a.cpu) })
 	r.printf("\n%7s %7s\n", "wall, s", "CPU, s")
-	for _, o := range r.outcomes {
-		r.printf("%7.0f %7.0f  %s\n", o.wall.Seconds(), o.cpu.Seconds(), o.job.title())
+	for _, t := range r.times {
+		r.printf("%7.0f %7.0f  %s\n", t.wall.Seconds(), t.cpu.Seconds(), t.what)
 	}
 }
 

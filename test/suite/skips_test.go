@@ -95,6 +95,7 @@ func TestWhatEachModePrints(t *testing.T) {
 		expect.Contains(t, name, output, "ok  \t"+modulePath+"/mixed")
 		expect.Contains(t, name, output, "4 tests and cases passed, 4 skipped")
 		expect.Equal(t, name+": has the times", strings.Contains(output, "wall, s"), tc.wantTimes)
+		expect.Equal(t, name+": has the compiler's times", strings.Contains(output, "  compiling: "), tc.wantTimes)
 		expect.Equal(t, name+": names skipped tests", strings.Contains(output, "--- SKIP"), tc.wantEachSkip)
 		expect.Equal(t, name+": has the sums", strings.Contains(output, sums), !tc.wantEachSkip)
 	}

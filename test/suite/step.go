@@ -43,14 +43,15 @@ func (s step) folder(pkg string) string {
 
 // compile fills the build cache with what the tests of the step import. Calls of go test that run side by side would each compile it.
 // Errors are left to go test, which reports them with the package that they concern.
-// It counts the packages that it compiles in begun, and returns its CPU time.
-func (s step) compile(ctx context.Context, root string, begun *packageCounter) time.Duration {
+// It counts the packages that it compiles in begun, and returns its times.
+func (s step) compile(ctx context.Context, root string, begun *packageCounter) timing {
+	start := time.Now()
 	args := slices.Concat([]string{"list", "-v", "-e", "-export", "-test", "-f={{.Export}}"}, s.buildFlags(), s.packages)
 	cmd := s.command(ctx, root, args)
 	cmd.Stderr = begun
 	compiler.UseOneThreadEach(cmd)
 	_ = cmd.Run()
-	return cpuTime(cmd)
+	return timing{what: "compiling: " + s.name, wall: time.Since(start), cpu: cpuTime(cmd)}
 }
 
 // A packageCounter counts the packages that a go command with -v names as it begins to compile them.
@@ -69,6 +70,12 @@ func (c *packageCounter) Write(p []byte) (int, error) {
 		}
 	}
 	return len(p), nil
+}
+
+// timing is a row in the table of times.
+type timing struct {
+	what      string
+	wall, cpu time.Duration
 }
 
 // cpuTime returns the CPU time of a command that has ended, with that of the programs that it ran.
