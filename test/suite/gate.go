@@ -27,11 +27,25 @@ var gate = []group{
 
 	// These cover shipped code that deletes or rewrites users' data or files.
 	{
-		name:     "The command's changes to users' files and stored objects",
+		name:     "The command's changes to users' files",
 		dir:      "cmd/wherry",
-		packages: []string{".", "./internal/migrate", "./internal/storage"},
-		// This script guards no data, and go fix analyses all of a project's dependencies.
-		flags: []string{"-skip=^TestScript$/^new_go_fix$"},
+		packages: []string{"."},
+		// These scripts merge, delete and restore files, with a stand-in for controller-gen.
+		flags: []string{"-run=^TestScript$/^(put_back|hangup|versions|retire_.*|upgrade_.*)$"},
+	},
+	{
+		name:     "Users' go.mod and vendor directory",
+		dir:      "cmd/wherry",
+		packages: []string{"./internal/migrate"},
+		flags: onlyTests(
+			"TestEditsInVendor", "TestUpgradeOfVendor", "TestUndoKeepsEdits", "TestUndoAfterKill",
+			"TestErrorsChangeNothing", "TestFailingWritesChangeNothing", "TestFailedUpgradeChangesNothing",
+		),
+	},
+	{
+		name:     "Users' stored objects",
+		dir:      "cmd/wherry",
+		packages: []string{"./internal/storage"},
 	},
 	{
 		name:     "CRDs and bindings in users' clusters",
@@ -65,32 +79,24 @@ var gate = []group{
 			"TestOneServerPerFolder", "TestBackupIsPutInPlaceUnderARunningServer",
 		),
 	},
-
-	// These are a selection of the other tests that make test skips or shortens.
 	{
 		name:     "Generated histories of children",
 		dir:      "test",
 		packages: []string{"./integration/histories"},
 	},
 	{
-		name:     "The examples, and the parts of .ci/full",
-		dir:      "test",
-		packages: []string{"./integration/situations", "./suite"},
-	},
-	{
-		name:     "The checks themselves",
+		name:     "The developer's cluster",
 		dir:      "test",
 		packages: []string{"./repository/makefile"},
-		flags: onlyTests(
-			"TestLintReportsPlantedFindings", "TestLintFailsWithGofmt",
-			"TestScriptsIgnoreExportedVariables", "TestTargetsIgnoreTheExistingCluster",
-		),
+		flags:    onlyTests("TestTargetsIgnoreTheExistingCluster"),
 	},
+
+	// This notices a test that has dropped out of the gate or of .ci/full.
 	{
-		name:     "Behaviour cases on Wherry",
-		dir:      "test/bench",
-		packages: []string{"./behaviour"},
-		flags:    onWherry, // instead of controller-runtime
+		name:     "The lists of tests",
+		dir:      "test",
+		packages: []string{"./suite"},
+		flags:    onlyTests("TestGateNamesExistingTests", "TestEachPackageBelongsToAPart"),
 	},
 }
 

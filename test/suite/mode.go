@@ -57,7 +57,7 @@ var (
 		all:  true,
 		vet:  "off",
 
-		announcement: "Running the race detector, the check of the API, and chosen long tests.",
+		announcement: "Running the race detector, the check of the API, and the tests that guard users' data.",
 	}
 
 	// stockMode runs the tests that need a server on unmodified kube-apiserver binaries.
