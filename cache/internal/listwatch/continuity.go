@@ -30,6 +30,8 @@ type continuity struct {
 
 	// lastActivity is the time of the last list, event or bookmark. The end of a watch clears it.
 	lastActivity time.Time
+	// activityAtEnd is the value that the end of the previous watch has cleared.
+	activityAtEnd time.Time
 	// resumedAt is when a watch last began after an interruption. A list clears it.
 	resumedAt time.Time
 	// nextWatchAt is when the latest watch times out, which is when the next one should begin.
@@ -74,7 +76,16 @@ func (c *continuity) opened(timeout time.Duration) (direct bool) {
 	if time.Since(c.lastActivity) > maxWatchGap {
 		c.lastActivity = time.Time{}
 	}
-	direct = !c.lastActivity.IsZero() || time.Since(c.nextWatchAt).Abs() <= maxWatchGap
+	followsList := !c.lastActivity.IsZero()
+	isRenewal := time.Since(c.nextWatchAt).Abs() <= maxWatchGap
+	direct = followsList || isRenewal
+
+	// A renewal continues the previous watch, so it inherits that watch's last activity. It is no
+	// activity itself: if the new watch stays silent, as on a restored server, the trust ends just when
+	// it would have ended without the renewal.
+	if isRenewal && !followsList {
+		c.lastActivity = c.activityAtEnd
+	}
 
 	c.nextWatchAt = time.Now().Add(timeout)
 	if !direct {
@@ -84,19 +95,22 @@ func (c *continuity) opened(timeout time.Duration) (direct bool) {
 }
 
 // received is called for each event and bookmark.
-func (c *continuity) received() { c.setLastActivity(time.Now()) }
-
-// ended is called when a watch has ended.
-func (c *continuity) ended() { c.setLastActivity(time.Time{}) }
-
-func (c *continuity) setLastActivity(t time.Time) {
+func (c *continuity) received() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lastActivity = t
+	c.lastActivity = time.Now()
+}
+
+// ended is called when a watch has ended.
+func (c *continuity) ended() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.activityAtEnd, c.lastActivity = c.lastActivity, time.Time{}
 }
 
 // hasRecentActivity reports whether the open watch has recently delivered something, or directly
-// follows a recent list. If no watch is open, it reports whether a list has only just ended.
+// follows a list or watch that has. If no watch is open, it reports whether a list has only just
+// ended.
 func (c *continuity) hasRecentActivity(watching bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
