@@ -7,9 +7,10 @@ import "context"
 
 type rareKey struct{}
 
-// ForRareObjects returns a copy of ctx for a List that almost never finds anything. If the kind is
-// not cached, but TrackReads watches its metadata and has seen no match, it may return an
-// empty list without a request. A match that the watch delivers later triggers another reconcile.
+// ForRareObjects returns a copy of ctx for a List that almost never finds anything, apart from the
+// objects that its extension.Omitter leaves out. If the kind is not cached, but TrackReads watches
+// its metadata and has seen no other match, the List may return an empty list without a request. A
+// match that the watch delivers later triggers another reconcile.
 func ForRareObjects(ctx context.Context) context.Context {
 	return context.WithValue(ctx, rareKey{}, true)
 }
