@@ -142,7 +142,7 @@ func TestFaults(t *testing.T) {
 	fault.Explore(t, env, fault.Scenario{
 		Options: ctrl.Options{
 			Scheme: scheme,
-			// As in cmd/main.go, Secrets are read from the API server instead of the cache.
+			// As in cmd/main.go, the manager's cache holds no Secrets.
 			Client: client.Options{
 				Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}},
 			},
