@@ -34,18 +34,10 @@ func (b *bench) build(name string, lib library) (string, error) {
 	return path, err
 }
 
-// compile runs go build, with env added to its environment. The programs are written for
-// controller-runtime, so the other libraries need flags that redirect their imports.
+// compile runs go build, with env added to its environment.
 func (b *bench) compile(name string, lib library, path string, env ...string) (*os.ProcessState, error) {
 	name, tags, _ := strings.Cut(name, ",")
-	var flags []string
-	var err error
-	switch lib {
-	case compat:
-		flags, err = replaceModule(b.dir)
-	case native:
-		flags, err = replaceImports(b.dir, name)
-	}
+	flags, err := b.flagsFor(name, lib)
 	if err != nil {
 		return nil, err
 	}
@@ -58,6 +50,18 @@ func (b *bench) compile(name string, lib library, path string, env ...string) (*
 		return nil, fmt.Errorf("build %s on %s: %w: %s", name, lib, err, out)
 	}
 	return cmd.ProcessState, nil
+}
+
+// flagsFor returns the go command's flags for building a program on lib. The programs are written
+// for controller-runtime, so the other libraries need flags that redirect their imports.
+func (b *bench) flagsFor(name string, lib library) ([]string, error) {
+	switch lib {
+	case compat:
+		return replaceModule(b.dir)
+	case native:
+		return replaceImports(b.dir, name)
+	}
+	return nil, nil
 }
 
 // replaceModule writes a go.mod into dir that replaces controller-runtime with Wherry's compat

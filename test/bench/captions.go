@@ -3,6 +3,12 @@
 
 package main
 
+import (
+	"fmt"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/workload"
+)
+
 // captions describes what each table measures, keyed by table name. Captions quote no results, so
 // that they remain true after the next run, and have no links, because pages in two folders show them.
 var captions = map[string]string{
@@ -26,7 +32,8 @@ var captions = map[string]string{
 
 	"few resources": "The operator of the first table, at a restart in a small cluster.",
 
-	"binary size": "Stripped binaries. A program on compat contains client-go's scheme, and so all API groups.",
+	"binary size": "Stripped binaries. client-go's scheme links all API groups, and every program on compat contains it. " +
+		"That scheme is what makes Wherry's larger binaries so large, whereas the new project protects its metrics without it.",
 
 	"start": "The time that passes after the process starts, including its waits.",
 
@@ -47,9 +54,13 @@ const bundleCaption = "An operator with many large children copies one ConfigMap
 	"Wherry runs `children.Apply`, and controller-runtime hand-written code. " +
 	"Both have a new project's `GOMEMLIMIT` of 128 MB, and run once."
 
+var dayCaption = fmt.Sprintf("In a day of virtual time, the Deployments of %d resources get a new status every %.0f minutes. "+
+	"The requests leave out the renewals of watches, which both libraries make.", workload.DayApps, workload.DayInterval.Minutes())
+
 // rowCaptions introduces rows whose columns differ from the rest of their table, keyed by row name.
 // Adjacent rows with the same caption share their columns.
 var rowCaptions = map[string]string{
+	dayRow:            dayCaption,
 	bundleRow:         bundleCaption,
 	bundleSettingsRow: bundleCaption,
 }

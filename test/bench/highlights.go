@@ -5,75 +5,81 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
+	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// projectsPerFigure is how many neighbouring highlights show the same figure.
-const projectsPerFigure = 3
-
-// highlights are the figures in the README and in the chart. Each is listed for the migrated
-// project, the new project, and the new project with cached Secrets, in that order. They include
-// the figures in which Wherry is worse. A CPU time belongs here only if it is measured in at least
-// leastPairs pairs.
-var highlights = []struct {
-	label, name string
-	unit        probe.Unit
-}{
-	{"live heap: migrated project", "migrated project: restart", probe.Heap},
-	{"live heap: new project", "new project: restart", probe.Heap},
-	{"live heap: new project, cached Secrets", cachedSecretsRestart, probe.Heap},
-	{"peak memory: migrated project", "migrated project: restart", probe.Peak},
-	{"peak memory: new project", "new project: restart", probe.Peak},
-	{"peak memory: new project, cached Secrets", cachedSecretsRestart, probe.Peak},
-	{"binary: migrated project", "migrated project", probe.Size},
-	{"binary: new project", "new project", probe.Size},
-	{"binary: new project, cached Secrets", "new project", probe.Size}, // the same binary
-	{"CPU time of a restart: migrated project", "migrated project: restart", probe.CPU},
-	{"CPU time of a restart: new project", "new project: restart", probe.CPU},
-	{"CPU time of a restart: new project, cached Secrets", cachedSecretsRestart, probe.CPU},
-	{"requests of a restart: migrated project", "migrated project: restart", probe.Requests},
-	{"requests of a restart: new project", "new project: restart", probe.Requests},
-	{"requests of a restart: new project, cached Secrets", cachedSecretsRestart, probe.Requests},
+// A highlight is a figure that the README and the chart show for the migrated and the new project.
+type highlight struct {
+	title string
+	phase string // the suffix of the results' names
+	unit  probe.Unit
 }
 
-// highlighted returns the results of the highlights, named by their labels. It fails if one was not measured.
-func highlighted(results []result) ([]result, error) {
-	var found []result
+// highlights includes the figures in which Wherry is worse. The steady state comes before the
+// restart, because an operator spends most of its life in it.
+var highlights = []highlight{
+	{"live heap", restartPhase, probe.Heap},
+	{"peak memory", restartPhase, probe.Peak},
+	{"binary", "", probe.Size},
+	{"CPU time for ongoing changes", churnPhase, probe.CPU},
+	{"requests for ongoing changes", churnPhase, probe.Requests},
+	{"CPU time for events that need no write", noOpPhase, probe.CPU},
+	{"CPU time of a restart", restartPhase, probe.CPU},
+	{"requests of a restart", restartPhase, probe.Requests},
+}
+
+// A comparison holds the results of one highlight. Both are compared with the same runs of
+// controller-runtime.
+type comparison struct {
+	title           string
+	migrated, fresh result
+}
+
+// comparisons returns the highlights that were measured for both projects.
+func comparisons(results []result) (all []comparison) {
 	for _, h := range highlights {
-		i := slices.IndexFunc(results, func(r result) bool { return r.Name == h.name && r.Unit == h.unit })
-		if i < 0 {
-			return nil, fmt.Errorf("the README shows %q in %s, which was not measured", h.name, h.unit)
+		migrated, hasMigrated := find(results, "migrated project"+h.phase, h.unit)
+		fresh, hasFresh := find(results, "new project"+h.phase, h.unit)
+		if hasMigrated && hasFresh {
+			all = append(all, comparison{h.title, migrated, fresh})
 		}
-		r := results[i]
-		r.Name = h.label
-		found = append(found, r)
 	}
-	return found, nil
+	return all
 }
 
-// summary returns the README's table of the highlighted results, and the sentences below it.
-func summary(highlighted []result) string {
+// highlighted returns the results of the comparisons, named as in the chart.
+func highlighted(results []result) (shown []result) {
+	for _, c := range comparisons(results) {
+		c.migrated.Name, c.fresh.Name = c.title+": migrated project", c.title+": new project"
+		shown = append(shown, c.migrated, c.fresh)
+	}
+	return shown
+}
+
+// summary returns the README's table of the highlights, and the sentences below it.
+func summary(results []result) string {
 	var b strings.Builder
 	b.WriteString("| | controller-runtime | migrated to Wherry | rewritten as a new project |\n")
 	b.WriteString("|---|--:|--:|--:|\n")
-
-	withCachedSecrets := map[probe.Unit]result{}
-	for projects := range slices.Chunk(highlighted, projectsPerFigure) {
-		migrated, fresh, freshCached := projects[0], projects[1], projects[2]
-		withCachedSecrets[freshCached.Unit] = freshCached
-
-		// All projects are compared with the same runs of controller-runtime.
-		theirs := withUnit(migrated.Theirs, migrated.Unit)
-		title, _, _ := strings.Cut(migrated.Name, ":")
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", title, theirs, summaryCell(migrated), summaryCell(fresh))
+	for _, c := range comparisons(results) {
+		theirs := withUnit(c.migrated.Theirs, c.migrated.Unit)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", c.title, theirs, summaryCell(c.migrated), summaryCell(c.fresh))
 	}
 
-	fmt.Fprintf(&b, "\nIf the new project caches Secrets, its restart takes %s requests and %s of CPU time.\n",
-		summaryCell(withCachedSecrets[probe.Requests]), summaryCell(withCachedSecrets[probe.CPU]))
-	return b.String() + measuredWith(highlighted)
+	if day, ok := find(results, dayOfNoOps, probe.Requests); ok {
+		fmt.Fprintf(&b, "\nIn a whole day, %d events that need no write cost the new project %s requests and controller-runtime %s, "+
+			"because `keep` applies each unchanged child again every eight hours.\n", workload.DayEvents, short(day.Ours), short(day.Theirs))
+	}
+	requests, hasRequests := find(results, cachedSecretsRestart, probe.Requests)
+	cpu, hasCPU := find(results, cachedSecretsRestart, probe.CPU)
+	if hasRequests && hasCPU {
+		fmt.Fprintf(&b, "\nAfter a restart, the new project fetches each Secret that it uses. "+
+			"If it caches all Secrets instead, its restart takes %s requests and %s of CPU time.\n", summaryCell(requests), summaryCell(cpu))
+	}
+	return b.String() + measuredWith(highlighted(results))
 }
 
 // headline returns the figure that the chart and the wide tables show. For requests, it is both
@@ -97,11 +103,9 @@ func summaryCell(r result) string {
 // costPerResource returns a paragraph about a new project's extra CPU time, if that was measured.
 // It assumes defaultResources.
 func costPerResource(results []result) string {
-	indexOf := func(name string) int {
-		return slices.IndexFunc(results, func(r result) bool { return r.Name == name && r.Unit == probe.CPU })
-	}
-	creation, restart := indexOf("new project: create"), indexOf("new project: restart")
-	if creation < 0 || restart < 0 {
+	creation, hasCreation := find(results, "new project"+createPhase, probe.CPU)
+	restart, hasRestart := find(results, "new project"+restartPhase, probe.CPU)
+	if !hasCreation || !hasRestart {
 		return ""
 	}
 
@@ -113,7 +117,7 @@ func costPerResource(results []result) string {
 		return fmt.Sprintf("%.1f ms more", milliseconds)
 	}
 	return fmt.Sprintf("\nFor each resource, a new project needs **%s** CPU time to create the children, and **%s** at a restart.\n",
-		difference(results[creation]), difference(results[restart]))
+		difference(creation), difference(restart))
 }
 
 // withUnit returns a figure with the symbol of its unit, if that has one.

@@ -42,7 +42,7 @@ func run(args []string) error {
 	var to report
 	flags.StringVar(&to.json, "json", "", "write all results to this JSON `FILE`")
 	flags.StringVar(&to.table, "table", "", "write tables of the main results to this `PAGE`, between its two marked lines")
-	flags.StringVar(&to.all, "all", "", "write tables of all results to this `PAGE`, between its two marked lines")
+	flags.StringVar(&to.all, "all", "", "write tables of the other results to this `PAGE`, between its two marked lines")
 	flags.StringVar(&to.readme, "readme", "", "write a table of the most important results to this `PAGE`, between its two marked lines")
 	flags.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
 	from := flags.String("from", "", "measure nothing; take the results from this JSON `FILE`")
@@ -52,7 +52,7 @@ func run(args []string) error {
 	var b bench
 	flags.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
 	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the rows CreateOrUpdate and Apply take a third, and growth compares with ten times as many")
-	flags.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's last creation and restart to this `FOLDER`, which distorts the figures")
+	flags.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of each phase of the operator's last runs to this `FOLDER`, which distorts the figures")
 	_ = flags.Parse(args) // exits after an error
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q: there are only flags, see -h", flags.Arg(0))

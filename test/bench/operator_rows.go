@@ -48,15 +48,25 @@ type operator struct {
 	// The cost of each phase.
 	create  samples // the first start, which creates all children
 	restart samples // a start with nothing to change
-	churn   samples // changes to some Apps after a restart
+	noOps   samples // after a restart, an event for each App that needs no write
+	churn   samples // after that, changes to some Apps
 }
 
-// compare compares o with other in all three phases, and labels the results with name.
+// These suffixes name the results of the phases. The last two make up the steady state.
+const (
+	createPhase  = ": create"
+	restartPhase = ": restart"
+	noOpPhase    = ": no-op events"
+	churnPhase   = ": churn"
+)
+
+// compare compares o with other in each phase that o has run, and labels the results with name.
 func (o *operator) compare(name string, other *operator) []result {
 	return slices.Concat(
-		compare(name+": create", o.create, other.create),
-		compare(name+": restart", o.restart, other.restart),
-		compare(name+": churn", o.churn, other.churn),
+		compare(name+createPhase, o.create, other.create),
+		compare(name+restartPhase, o.restart, other.restart),
+		compare(name+noOpPhase, o.noOps, other.noOps),
+		compare(name+churnPhase, o.churn, other.churn),
 	)
 }
 
@@ -158,18 +168,19 @@ func (o *operator) createObjects() error {
 	return o.start("create", &o.create, false)
 }
 
-// createAndRestart measures one creation, and one restart after the Deployments have rolled out.
-func (o *operator) createAndRestart(churn bool) error {
+// runAllPhases measures one creation and, after the Deployments have rolled out, one restart with
+// the steady state that follows it.
+func (o *operator) runAllPhases() error {
 	if err := o.createObjects(); err != nil {
 		return err
 	}
 	if err := o.cluster.reportRollouts(); err != nil {
 		return err
 	}
-	return o.start("restart", &o.restart, churn)
+	return o.start("restart", &o.restart, true)
 }
 
-// restartInTurns restarts each operator once per round, and adds churn in the last round.
+// restartInTurns restarts each operator once per round, and adds the steady state in the last round.
 func restartInTurns(rounds int, operators ...*operator) error {
 	for round := range rounds {
 		for _, o := range operators {
@@ -185,9 +196,9 @@ func restartInTurns(rounds int, operators ...*operator) error {
 const churnShare = 5
 
 // start starts the operator, waits until it has reconciled all Apps, and appends the cost to
-// startCost. If churn is set, it then changes some Apps and appends the cost of handling those
-// changes to o.churn. Finally, it stops the operator and verifies its work.
-func (o *operator) start(name string, startCost *samples, churn bool) error {
+// startCost. If steadyState is set, it then measures o.noOps and o.churn too. Finally, it stops the
+// operator and verifies its work.
+func (o *operator) start(name string, startCost *samples, steadyState bool) error {
 	c, args := o.cluster, o.args
 	fmt.Printf("... %s: the operator on %s, with %d resources\n", name, o.lib, c.apps)
 	if o.profiles != "" {
@@ -220,9 +231,18 @@ func (o *operator) start(name string, startCost *samples, churn bool) error {
 		if err := measurePhase(p, c.apps, startCost); err != nil {
 			return err
 		}
-		if !churn {
+		if !steadyState {
 			return nil
 		}
+
+		// The operator watches its Deployments, but uses nothing of their status.
+		if err := c.reportRollouts(); err != nil {
+			return err
+		}
+		if err := measurePhase(p, c.apps, &o.noOps); err != nil {
+			return err
+		}
+
 		if err := c.forEach(c.apps/churnShare, c.change); err != nil {
 			return err
 		}

@@ -88,7 +88,7 @@ func TestPagesShowRangeCostAndSetup(t *testing.T) {
 	expectInPage(t, readme, "| 3 s (0.83×) |")
 	expectInPage(t, readme, "\nMeasured with Go 1.26.0 on 4 cores.\n")
 
-	expectInPage(t, figures, "| 15 / 12 = **1.25** (1.10 to 1.50 in 5 pairs) |")
+	expectInPage(t, figures, "| **1.25** (1.10 to 1.50 in 5 pairs) |")
 	expectInPage(t, figures,
 		"\nMeasured with Go 1.27.1 on 2 cores (Some CPU), and in part with Go 1.26.0 on 4 cores.\n")
 	// 3 s more and 0.6 s less, divided by 1,500 resources.

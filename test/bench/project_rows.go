@@ -21,14 +21,14 @@ func newProject() *operator { return &operator{lib: native, tags: ",project,slim
 const withoutDisableFor = `{"DisableFor": null}`
 
 // cachedSecretsRestart names the results in which both libraries cache Secrets.
-const cachedSecretsRestart = "new project, cached Secrets: restart"
+const cachedSecretsRestart = "new project, cached Secrets" + restartPhase
 
 // projects holds the variants of the operator that are compared. All do the same work, but they
 // differ in how the project was scaffolded and in the library that it uses.
 type projects struct {
 	theirs      *operator // as kubebuilder writes it, on controller-runtime; it caches Secrets
 	migrated    *operator // the same code on Wherry
-	fresh       *operator // as wherry new writes it; it reads each Secret from the server
+	fresh       *operator // as wherry new writes it; it keeps only the Secrets that it has read
 	freshCached *operator // the same binary as fresh, with cached Secrets
 	freshTuned  *operator // the same binary as fresh, with fewerCollections
 }
@@ -55,8 +55,8 @@ func measureProjects(b *bench) ([]result, error) {
 		}
 	}
 
-	for round := range rounds {
-		if err := p.runRound(round == rounds-1); err != nil {
+	for range rounds {
+		if err := p.runRound(); err != nil {
 			return nil, err
 		}
 	}
@@ -65,13 +65,13 @@ func measureProjects(b *bench) ([]result, error) {
 	return append(p.results(), tuned...), nil
 }
 
-// results compares all phases of the new project, and the restarts of the others, with the project
-// on controller-runtime.
+// results compares the phases that the projects have run with those of the project on
+// controller-runtime.
 func (p projects) results() []result {
 	return slices.Concat(
 		p.fresh.compare("new project", p.theirs),
 		compare(cachedSecretsRestart, p.freshCached.restart, p.theirs.restart),
-		compare("migrated project: restart", p.migrated.restart, p.theirs.restart),
+		p.migrated.compare("migrated project", p.theirs),
 	)
 }
 
@@ -79,14 +79,14 @@ func (p projects) results() []result {
 // migrated project restarts on the objects that controller-runtime created. The new project can't
 // use those, because its labels and field managers differ, so it creates its own, and freshCached
 // and freshTuned then restart on them.
-func (p projects) runRound(churn bool) error {
-	if err := p.theirs.createAndRestart(churn); err != nil {
+func (p projects) runRound() error {
+	if err := p.theirs.runAllPhases(); err != nil {
 		return err
 	}
-	if err := p.migrated.start("restart", &p.migrated.restart, false); err != nil {
+	if err := p.migrated.start("restart", &p.migrated.restart, true); err != nil {
 		return err
 	}
-	if err := p.fresh.createAndRestart(churn); err != nil {
+	if err := p.fresh.runAllPhases(); err != nil {
 		return err
 	}
 	if err := p.freshCached.start("restart", &p.freshCached.restart, false); err != nil {

@@ -27,12 +27,14 @@ func TestOptionsForCachedSecretsClearDisableFor(t *testing.T) {
 	}
 }
 
-// Each project has its own place in the README, and is compared with the same runs of
-// controller-runtime.
+// The phases of the projects provide every line of the README. Each project has its own place there,
+// and is compared with the same runs of controller-runtime.
 func TestSummaryShowsEachProjectInItsColumn(t *testing.T) {
 	setAllFigures := func(o *operator, value float64) {
-		oneRun := samples{{probe.Heap: value, probe.Peak: 2 * value, probe.CPU: value, probe.Requests: value}}
-		o.create, o.restart, o.churn = oneRun, oneRun, oneRun
+		oneRun := func(v float64) samples {
+			return samples{{probe.Heap: v, probe.Peak: 2 * v, probe.CPU: v, probe.Requests: v}}
+		}
+		o.restart, o.noOps, o.churn = oneRun(value), oneRun(3*value), oneRun(4*value)
 	}
 	p := newProjects()
 	setAllFigures(p.theirs, 10)
@@ -44,21 +46,19 @@ func TestSummaryShowsEachProjectInItsColumn(t *testing.T) {
 		result{Name: "new project", Unit: probe.Size, Ours: 4, Theirs: 10, Ratio: 0.4},
 	)
 
-	shown, err := highlighted(results)
-	if err != nil {
-		t.Fatal(err)
-	}
-
 	const wantRows = `
 | live heap | 10 MB | 1 MB (0.10×) | 2 MB (0.20×) |
 | peak memory | 20 MB | 2 MB (0.10×) | 4 MB (0.20×) |
 | binary | 10 MB | 5 MB (0.50×) | 4 MB (0.40×) |
+| CPU time for ongoing changes | 40 s | 4 s (0.10×) | 8 s (0.20×) |
+| requests for ongoing changes | 40 | 4 | 8 |
+| CPU time for events that need no write | 30 s | 3 s (0.10×) | 6 s (0.20×) |
 | CPU time of a restart | 10 s | 1 s (0.10×) | 2 s (0.20×) |
 | requests of a restart | 10 | 1 | 2 |
 
-If the new project caches Secrets, its restart takes 3 requests and 3 s (0.30×) of CPU time.
-`
-	if got := summary(shown); !strings.HasSuffix(got, wantRows) {
+After a restart, the new project fetches each Secret that it uses. ` +
+		"If it caches all Secrets instead, its restart takes 3 requests and 3 s (0.30×) of CPU time.\n"
+	if got := summary(results); !strings.HasSuffix(got, wantRows) {
 		t.Errorf("the table is\n%s\nwant the rows%s", got, wantRows)
 	}
 }

@@ -15,7 +15,7 @@ import (
 type report struct {
 	json   string // all results
 	table  string // a page with the tables of the main results
-	all    string // a page with the tables of all results
+	all    string // a page with the tables of the other results
 	readme string // a page with the highlights
 	chart  string // all highlights, as SVG
 	// keep keeps the results in the JSON file for rows that were not measured.
@@ -90,9 +90,9 @@ func (r report) write(results []result) error {
 	if r.chart == "" && r.readme == "" {
 		return nil
 	}
-	shown, err := highlighted(results)
-	if err != nil {
-		return err
+	shown := highlighted(results)
+	if len(shown) == 0 {
+		return fmt.Errorf("the README and the chart show the row %q, which was not measured", projectsRow)
 	}
 	if r.chart != "" {
 		if err := os.WriteFile(r.chart, []byte(chart(shown)), 0o644); err != nil {
@@ -100,7 +100,7 @@ func (r report) write(results []result) error {
 		}
 	}
 	if r.readme != "" {
-		return insertInto(r.readme, summary(shown))
+		return insertInto(r.readme, summary(results))
 	}
 	return nil
 }

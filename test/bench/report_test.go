@@ -42,19 +42,20 @@ func TestTable(t *testing.T) {
 |---|--:|--:|
 | node | 1.25 / 12.5 = **0.10** | 100 / 200 = **0.50** |
 `
-	if got := allTables(sampleResults); got != want {
+	if got := tables(sampleResults, fullGrid); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
-// The manual shows a table with many columns as ratios, and leaves the figures behind them, and the
-// other rows, to the page of all results.
+// The manual shows the projects as ratios, and leaves the figures behind them, and the other rows, to
+// a second page. That page repeats no table that the manual shows with its figures.
 func TestManualShowsOnlyTheMainRatios(t *testing.T) {
 	spread := pairs{Count: 5, Lowest: 0.6, Highest: 0.91}
 	results := []result{
 		{Row: projectsRow, Name: "restart", Unit: probe.Heap, Ours: 30, Theirs: 90, Ratio: 0.333},
 		{Row: projectsRow, Name: "restart", Unit: probe.CPU, Ours: 3, Theirs: 4, Ratio: 0.75, Pairs: spread},
 		{Row: projectsRow, Name: "restart", Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
+		{Row: "binary size", Name: "manager", Unit: probe.Size, Ours: 20, Theirs: 40, Ratio: 0.5},
 		{Row: "admission", Name: "review", Unit: probe.Call, Ours: 1, Theirs: 2, Ratio: 0.5},
 	}
 	operator := "\n### Operator\n\n" + captions["operator"] + "\n"
@@ -62,6 +63,14 @@ func TestManualShowsOnlyTheMainRatios(t *testing.T) {
 | | live heap | CPU | requests |
 |---|--:|--:|--:|
 | restart | **0.33** | **0.75** (0.60 to 0.91 in 5 pairs) | 1508/8 |
+
+### Binary size
+
+` + captions["binary size"] + `
+
+| | size, MB |
+|---|--:|
+| manager | 20 / 40 = **0.50** |
 `
 	wantAll := operator + `
 | | live heap, MB | CPU, s | requests |
@@ -80,8 +89,8 @@ func TestManualShowsOnlyTheMainRatios(t *testing.T) {
 	if got := mainTables(results); got != wantMain {
 		t.Errorf("the main tables are\n%s\nwant\n%s", got, wantMain)
 	}
-	if got := allTables(results); got != wantAll {
-		t.Errorf("all tables are\n%s\nwant\n%s", got, wantAll)
+	if got := otherTables(results); got != wantAll {
+		t.Errorf("the other tables are\n%s\nwant\n%s", got, wantAll)
 	}
 }
 
@@ -125,23 +134,58 @@ func TestEachTableHasACaption(t *testing.T) {
 	}
 }
 
-// The page shows the cost of ongoing changes, and says that it is from one run.
-func TestTableShowsChurn(t *testing.T) {
-	const want = "| new project: churn (single run) | 20 / 10 = **2.00** |"
-	churn := result{Row: "operator: projects", Name: "new project: churn", Unit: probe.Requests, Ours: 20, Theirs: 10, Ratio: 2}
+// A line of the steady state says whether it is from one run, or gives the range of its pairs.
+func TestTableShowsHowOftenTheSteadyStateRan(t *testing.T) {
+	for _, phase := range []string{noOpPhase, churnPhase} {
+		once := compare("a"+phase, cpuSamples(2), cpuSamples(1))
+		inPairs := compare("b"+phase, cpuSamples(2, 2, 2, 2, 3), cpuSamples(1, 1, 1, 1, 1))
 
-	got := mainTables([]result{churn})
+		got := tables(slices.Concat(once, inPairs), fullGrid)
 
-	if !strings.Contains(got, want) {
-		t.Errorf("got\n%s\nwant the line\n%s", got, want)
+		want := "| a" + phase + " (single run) | 2 / 1 = **2.00** |\n| b" + phase + " | 2 / 1 = **2.00** (2.00 to 3.00 in 5 pairs) |"
+		if !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant the lines\n%s", got, want)
+		}
 	}
 }
 
-// withHighlights returns sampleResults and a result for each highlight.
+// controller-runtime sends no request for an event that needs no write. That leaves no ratio, but the
+// counts must still be saved and shown.
+func TestResultWithoutARatio(t *testing.T) {
+	for ours, wantCell := range map[float64]string{0: "0 / 0", 3: "3 / 0"} {
+		results := compare("a", samples{{probe.Requests: ours}}, samples{{probe.Requests: 0}})
+
+		if err := (report{json: filepath.Join(t.TempDir(), "r.json")}).write(results); err != nil {
+			t.Errorf("save %s: %v", wantCell, err)
+		}
+		if got := fullCell(results[0]); got != wantCell {
+			t.Errorf("the cell is %q, want %q", got, wantCell)
+		}
+	}
+}
+
+// The late handler's ratio stands beside that of its sum with the fill.
+func TestLateHandlerIsAddedToTheFill(t *testing.T) {
+	results := []result{
+		{Row: "cache: CRDs", Name: "CustomResourceDefinition", Unit: probe.Fill, Ours: 1, Theirs: 9},
+		{Row: "hard cases: late handler", Name: lateHandlerTable.cases[0].title, Unit: probe.Call, Ours: 1200, Theirs: 300},
+	}
+
+	got := mainTables(results)
+
+	const want = "the ratio of the CPU times is **0.50**.\n" // (1200 + 300*1) / (300 + 300*9)
+	if !strings.HasSuffix(got, want) || strings.Count(got, want) != 1 {
+		t.Errorf("got\n%s\nwant it to end with %q", got, want)
+	}
+}
+
+// withHighlights returns sampleResults and the results of each highlight.
 func withHighlights() []result {
 	results := slices.Clone(sampleResults)
 	for _, h := range highlights {
-		results = append(results, result{Name: h.name, Unit: h.unit, Ours: 20, Theirs: 10, Ratio: 2})
+		for _, project := range []string{"migrated project", "new project"} {
+			results = append(results, result{Name: project + h.phase, Unit: h.unit, Ours: 20, Theirs: 10, Ratio: 2})
+		}
 	}
 	return results
 }
@@ -166,26 +210,23 @@ func TestChartIsXML(t *testing.T) {
 	}
 }
 
+// The README leaves out a line that lacks one of the projects, and a sentence that lacks its figures.
 func TestSummary(t *testing.T) {
 	got := summary([]result{
-		{Name: "memory: same", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
-		{Name: "memory: new", Unit: probe.Peak, Ours: 10.997, Theirs: 1214, Ratio: 0.009},
-		{Name: "memory: cached", Unit: probe.Peak, Ours: 20, Theirs: 1214, Ratio: 0.016},
-		{Name: "CPU: same", Unit: probe.CPU, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
-		{Name: "CPU: new", Unit: probe.CPU, Ours: 25, Theirs: 6.25, Ratio: 4},
-		{Name: "CPU: cached", Unit: probe.CPU, Ours: 12.5, Theirs: 6.25, Ratio: 2},
-		{Name: "requests: same", Unit: probe.Requests, Ours: 8, Theirs: 8, Ratio: 1},
-		{Name: "requests: new", Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
-		{Name: "requests: cached", Unit: probe.Requests, Ours: 9, Theirs: 8, Ratio: 1.125},
+		{Name: "migrated project: restart", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
+		{Name: "new project: restart", Unit: probe.Peak, Ours: 10.997, Theirs: 1214, Ratio: 0.009},
+		{Name: "migrated project: restart", Unit: probe.CPU, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
+		{Name: "new project: restart", Unit: probe.CPU, Ours: 25, Theirs: 6.25, Ratio: 4},
+		{Name: "new project: churn", Unit: probe.CPU, Ours: 1, Theirs: 2, Ratio: 0.5},
+		{Name: dayOfNoOps, Unit: probe.Requests, Ours: 90},
 	})
 	want := `| | controller-runtime | migrated to Wherry | rewritten as a new project |
 |---|--:|--:|--:|
-| memory | 1214 MB | 436 MB (0.36×) | 11.0 MB (0.01×) |
-| CPU | 6.25 s | 9.57 s (1.53×) | 25 s (4.00×) |
-| requests | 8 | 8 | 1508 |
+| peak memory | 1214 MB | 436 MB (0.36×) | 11.0 MB (0.01×) |
+| CPU time of a restart | 6.25 s | 9.57 s (1.53×) | 25 s (4.00×) |
 
-If the new project caches Secrets, its restart takes 9 requests and 12.5 s (2.00×) of CPU time.
-`
+In a whole day, 2880 events that need no write cost the new project 90 requests and controller-runtime 0, ` +
+		"because `keep` applies each unchanged child again every eight hours.\n"
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -213,11 +254,7 @@ func TestReport(t *testing.T) {
 	if !slices.Equal(again, results) {
 		t.Errorf("read %v, wrote %v", again, results)
 	}
-	shown, err := highlighted(results)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for page, table := range map[string]string{to.table: mainTables(results), to.all: allTables(results), to.readme: summary(shown)} {
+	for page, table := range map[string]string{to.table: mainTables(results), to.all: otherTables(results), to.readme: summary(results)} {
 		got, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -244,15 +281,11 @@ func TestPagesShowTheResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown, err := highlighted(results)
-	if err != nil {
-		t.Fatal(err)
-	}
 	for page, part := range map[string]string{
-		"docs/bench.svg":        chart(shown),
+		"docs/bench.svg":        chart(highlighted(results)),
 		"docs/figures.md":       tableBegin + mainTables(results) + tableEnd,
-		"test/bench/RESULTS.md": tableBegin + allTables(results) + tableEnd,
-		"README.md":             tableBegin + summary(shown) + tableEnd,
+		"test/bench/RESULTS.md": tableBegin + otherTables(results) + tableEnd,
+		"README.md":             tableBegin + summary(results) + tableEnd,
 	} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		if err != nil {

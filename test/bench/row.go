@@ -28,6 +28,7 @@ func (r row) matches(pick *regexp.Regexp) bool {
 
 const (
 	applyRow          = "operator: Apply"
+	dayRow            = "operator: a day"
 	bundleRow         = "hard cases: large children"
 	bundleSettingsRow = "hard cases: other settings for children"
 )
@@ -38,7 +39,8 @@ func rows() []row {
 		{name: "operator: CreateOrUpdate", measure: createOrUpdate.measure, onDemand: true},
 		{name: applyRow, measure: apply.measure},
 		{name: "operator: hand-written, compares first", measure: comparesFirst.measure},
-		{name: "operator: projects", measure: measureProjects},
+		{name: projectsRow, measure: measureProjects},
+		{name: dayRow, measure: measureDay},
 		{name: "cache", measure: measureCache},
 		{name: "cache: unstructured", measure: measureUnstructured},
 		{name: "cache: CRDs", measure: inOwnCluster(measureCRDs)},
@@ -79,7 +81,7 @@ type result struct {
 	Unit   probe.Unit `json:"unit"`
 	Ours   float64    `json:"ours"`
 	Theirs float64    `json:"theirs"`
-	Ratio  float64    `json:"ratio"`
+	Ratio  float64    `json:"ratio"` // 0 if Theirs is 0
 	// Pairs is set for a CPU time from at least leastPairs alternating pairs of runs.
 	Pairs pairs `json:"pairs,omitzero"`
 	// Setup names the version of Go and the machine. With -keep, it can differ between rows.
@@ -90,7 +92,11 @@ var heading = fmt.Sprintf("Wherry is compared with controller-runtime (\"other\"
 	"%-56s %-18s %8s %8s %6s", "", "", "Wherry", "other", "ratio")
 
 func (r result) String() string {
-	return fmt.Sprintf("%-56s %-18s %8s %8s %6.2f%s", r.Name, r.Unit, short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
+	figures := fmt.Sprintf("%-56s %-18s %8s %8s", r.Name, r.Unit, short(r.Ours), short(r.Theirs))
+	if r.Theirs == 0 {
+		return figures
+	}
+	return fmt.Sprintf("%s %6.2f%s", figures, r.Ratio, r.Pairs.suffix())
 }
 
 // samples has the figures of each round of one side.
@@ -105,15 +111,31 @@ func (s samples) median(u probe.Unit) float64 {
 	return all[len(all)/2]
 }
 
-// compare returns the medians of each unit that was measured.
+// compare returns the medians of each unit that was measured, and nothing if ours has no round.
 func compare(name string, ours, theirs samples) (results []result) {
+	if len(ours) == 0 {
+		return nil
+	}
 	for _, u := range probe.Units {
-		if _, ok := ours[0][u]; ok {
-			a, b := ours.median(u), theirs.median(u)
-			results = append(results, result{Name: name, Unit: u, Ours: a, Theirs: b, Ratio: a / b, Pairs: pairsOf(u, ours, theirs)})
+		if _, ok := ours[0][u]; !ok {
+			continue
 		}
+		r := result{Name: name, Unit: u, Ours: ours.median(u), Theirs: theirs.median(u), Pairs: pairsOf(u, ours, theirs)}
+		if r.Theirs != 0 { // JSON has no infinity
+			r.Ratio = r.Ours / r.Theirs
+		}
+		results = append(results, r)
 	}
 	return results
+}
+
+// find returns the result with the given name and unit, and reports whether there is one.
+func find(results []result, name string, u probe.Unit) (result, bool) {
+	i := slices.IndexFunc(results, func(r result) bool { return r.Name == name && r.Unit == u })
+	if i < 0 {
+		return result{}, false
+	}
+	return results[i], true
 }
 
 // inTurns measures both sides alternately, and compares them.

@@ -14,29 +14,32 @@ import (
 
 // mainTables returns the results that the manual shows, as Markdown.
 func mainTables(results []result) string {
-	results = slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !isMain(r) })
-	return costPerResource(results) + measuredWith(results) + tables(results, compactGrid)
+	results = slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.Row != projectsRow && !isInMainTable(r) })
+	return costPerResource(results) + measuredWith(results) + tables(results, mainGrid)
 }
 
-// allTables returns all results as Markdown, each with the figures behind its ratio.
-func allTables(results []result) string {
+// otherTables returns the results whose figures the manual does not show, as Markdown.
+func otherTables(results []result) string {
+	results = slices.DeleteFunc(slices.Clone(results), isInMainTable)
 	return measuredWith(results) + tables(results, fullGrid)
 }
 
 // projectsRow is the row that compares whole projects. The operator's other rows vary its code.
 const projectsRow = "operator: projects"
 
-// isMain reports whether the manual shows a result.
-func isMain(r result) bool {
-	return r.Row == projectsRow || slices.Contains([]string{"cache", "hard cases", "binary size"}, tableOf(r.Row))
+// isInMainTable reports whether the manual shows the whole table of a result.
+func isInMainTable(r result) bool {
+	return slices.Contains([]string{"cache", "hard cases", "binary size"}, tableOf(r.Row))
 }
 
-// lineTitle returns the first cell of a result's line. Only one round of a benchmark has churn.
-func lineTitle(r result) string {
-	if strings.HasSuffix(r.Name, ": churn") {
-		return r.Name + " (single run)"
+// lineTitle returns the first cell of a line. Some rows measure the steady state in only one round.
+func lineTitle(line []result) string {
+	name := line[0].Name
+	isSteadyState := strings.HasSuffix(name, noOpPhase) || strings.HasSuffix(name, churnPhase)
+	if isSteadyState && !slices.ContainsFunc(line, func(r result) bool { return r.Pairs.Count > 0 }) {
+		return name + " (single run)"
 	}
-	return r.Name
+	return name
 }
 
 // tables returns a section for each group of rows, in which gridOf formats the lines that have the
@@ -53,6 +56,7 @@ func tables(results []result, gridOf func(lines [][]result) string) string {
 				fmt.Fprintf(&b, "\n%s\n", caption)
 			}
 			b.WriteString(gridOf(runs(part, func(r result) string { return r.Name })))
+			b.WriteString(lateHandlerWithFill(part, results))
 		}
 	}
 	return b.String()
@@ -61,15 +65,27 @@ func tables(results []result, gridOf func(lines [][]result) string) string {
 // fullGrid returns a table whose cells have the figures of both libraries, and their ratio.
 func fullGrid(lines [][]result) string { return grid(lines, fullHeading, fullCell) }
 
-// maxFullColumns is how many columns fit on a page if each cell has two figures and their ratio.
-const maxFullColumns = 2
-
-// compactGrid is like fullGrid, but shows only the ratios if the table would be too wide.
-func compactGrid(lines [][]result) string {
-	if len(lines[0]) <= maxFullColumns {
-		return fullGrid(lines)
+// mainGrid is like fullGrid, but shows only the ratios of the projects, which have too many columns.
+func mainGrid(lines [][]result) string {
+	if lines[0][0].Row == projectsRow {
+		return grid(lines, ratioHeading, ratioCell)
 	}
-	return grid(lines, ratioHeading, ratioCell)
+	return fullGrid(lines)
+}
+
+// lateHandlerWithFill returns a paragraph that puts the late handler's ratio into perspective, if
+// part has that result, and all has the fill of the same objects.
+func lateHandlerWithFill(part, all []result) string {
+	handler, hasHandler := find(part, lateHandlerTable.cases[0].title, probe.Call)
+	fill, hasFill := find(all, "CustomResourceDefinition", probe.Fill)
+	if !hasHandler || !hasFill {
+		return ""
+	}
+
+	const objects = 300 // about as many as package crds generates
+	ratio := (handler.Ours + objects*fill.Ours) / (handler.Theirs + objects*fill.Theirs)
+	return fmt.Sprintf("\nThe handler that is added later pays for decoding that controller-runtime has already done while filling its cache. "+
+		"For the fill and the handler together, the ratio of the CPU times is **%.2f**.\n", ratio)
 }
 
 // tableOf returns the name of the table that shows a row.
@@ -88,7 +104,7 @@ func grid(lines [][]result, columnHeading, cell func(result) string) string {
 	fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("--:|", len(lines[0])))
 
 	for _, line := range lines {
-		fmt.Fprintf(&b, "| %s |", lineTitle(line[0]))
+		fmt.Fprintf(&b, "| %s |", lineTitle(line))
 		for _, r := range line {
 			fmt.Fprintf(&b, " %s |", cell(r))
 		}
@@ -100,8 +116,11 @@ func grid(lines [][]result, columnHeading, cell func(result) string) string {
 // fullHeading returns what was measured with its unit, such as "live heap, MB".
 func fullHeading(r result) string { return string(r.Unit) }
 
-// fullCell returns the figures of both libraries, and their ratio.
+// fullCell returns the figures of both libraries, and their ratio if there is one.
 func fullCell(r result) string {
+	if r.Theirs == 0 {
+		return short(r.Ours) + " / 0"
+	}
 	return fmt.Sprintf("%s / %s = **%.2f**%s", short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
 }
 

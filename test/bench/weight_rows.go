@@ -20,8 +20,8 @@ func measureSizes(b *bench) (results []result, err error) {
 		{"migrated project", "operator,project", "operator,project", compat},
 		{"plain manager", "manager", "manager", native},
 		{"plain manager, on compat", "manager", "manager", compat},
-		{"manager with protected metrics", "scaffold", "scaffold", native},
-		{"manager with protected metrics, on compat", "scaffold", "scaffold", compat},
+		{"manager with client-go's scheme and protected metrics", "scaffold", "scaffold", native},
+		{"manager with client-go's scheme and protected metrics, on compat", "scaffold", "scaffold", compat},
 		{"hand-written, on compat", "operator", "operator", compat},
 	} {
 		ours, err := b.size(p.ours, p.lib)

@@ -61,7 +61,7 @@ func run() error {
 	flag.StringVar(&r.style, "style", comparesFirst,
 		fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
 	flag.StringVar(&m.profiles, "profiles", "",
-		"write profiles up to the first report to `NAME`.cpu and NAME.heap")
+		"write the profiles of each phase to `NAME`-N.cpu and NAME-N.heap, where N counts from 1")
 	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(clientCache))
 	flag.Parse()
 

@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"runtime"
@@ -32,6 +33,7 @@ type meter struct {
 	requests   atomic.Int64
 	reconciles atomic.Int64
 	profiles   string // the prefix of the profiles' paths, or empty
+	phase      int    // numbers the profiles
 	cpuProfile *os.File
 	// check fires when a phase may have ended. Polling instead would charge the operator CPU time for
 	// waiting on a slow server.
@@ -138,13 +140,16 @@ func (m *meter) serve() error {
 		}
 
 		// Exclude the cost of measuring from the next phase.
+		if err := m.startProfiles(); err != nil {
+			return err
+		}
 		cpuBefore = probe.CPUTime()
 		allocatedBefore = allocatedBytes()
 		if err := figures.Report(); err != nil {
 			return err
 		}
 	}
-	return lines.Err()
+	return errors.Join(lines.Err(), m.discardProfile())
 }
 
 func allocatedBytes() uint64 {
@@ -153,27 +158,39 @@ func allocatedBytes() uint64 {
 	return stats.TotalAlloc
 }
 
-// startProfiles starts profiling, if profiles are wanted.
+// startProfiles starts profiling the next phase, if profiles are wanted.
 func (m *meter) startProfiles() (err error) {
 	if m.profiles == "" {
 		return nil
 	}
+	m.phase++
 	runtime.MemProfileRate = 64 << 10
-	if m.cpuProfile, err = os.Create(m.profiles + ".cpu"); err != nil {
+	if m.cpuProfile, err = os.Create(m.profilePath("cpu")); err != nil {
 		return err
 	}
 	return pprof.StartCPUProfile(m.cpuProfile)
 }
 
-// writeProfiles writes the profiles of the first phase. Later calls do nothing.
+// writeProfiles writes the profiles of the phase that has just ended.
 func (m *meter) writeProfiles() error {
 	if m.profiles == "" {
 		return nil
 	}
-	heap, err := os.Create(m.profiles + ".heap")
+	heap, err := os.Create(m.profilePath("heap"))
 	if err != nil {
 		return err
 	}
-	m.profiles = ""
 	return errors.Join(pprof.WriteHeapProfile(heap), heap.Close(), m.cpuProfile.Close())
+}
+
+// discardProfile removes the profile that was started after the last phase.
+func (m *meter) discardProfile() error {
+	if m.profiles == "" {
+		return nil
+	}
+	return os.Remove(m.profilePath("cpu"))
+}
+
+func (m *meter) profilePath(extension string) string {
+	return fmt.Sprintf("%s-%d.%s", m.profiles, m.phase, extension)
 }

@@ -40,6 +40,7 @@ func init() {
 		return ctrl.NewControllerManagedBy(mgr).
 			For(&workload.App{}, builder.IgnoreOwnStatus).
 			TrackReads().
+			CacheReadsOf(&corev1.Secret{}).
 			WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 			Complete(m)
 	}
