@@ -83,7 +83,7 @@ func (r report) write(results []result) error {
 		}
 	}
 	if r.all != "" {
-		if err := insertInto(r.all, allTables(results)); err != nil {
+		if err := insertInto(r.all, otherTables(results)); err != nil {
 			return err
 		}
 	}

@@ -34,7 +34,8 @@ import (
 const owners = 100
 
 var operators = []operator{
-	{name: "a new project, but with one worker", workers: 1, sync: withKeep},
+	{name: "`children.Apply` with `Owns` and one worker", workers: 1, sync: withKeep, ownsSecrets: true},
+	{name: "`children.Apply` with `Owns` and eight workers", workers: 8, sync: withKeep, ownsSecrets: true},
 	{name: "a new project, with its eight workers", workers: 8, sync: withKeep},
 	{name: "a new project, with cached Secrets", workers: 8, sync: withKeep, cachesSecrets: true},
 	{name: "`CreateOrUpdate` by hand, with one worker", workers: 1, sync: byHand},

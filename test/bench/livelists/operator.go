@@ -29,6 +29,7 @@ import (
 type operator struct {
 	name          string
 	workers       int
+	ownsSecrets   bool // with Owns, each Get and List of Secrets is live
 	cachesSecrets bool
 	sync          func(context.Context, client.Client, *workload.App) error
 }
@@ -63,12 +64,15 @@ func (o operator) measure(ctx context.Context, config *rest.Config, namespace st
 		return ctrl.Result{}, nil
 	})
 
-	err = ctrl.NewControllerManagedBy(mgr).
+	b := ctrl.NewControllerManagedBy(mgr).
 		For(&workload.App{}, builder.IgnoreOwnStatus).
 		TrackReads().
-		WithOptions(controller.Options{MaxConcurrentReconciles: o.workers}).
-		Complete(r)
-	if err != nil {
+		CacheReadsOf(&corev1.Secret{}).
+		WithOptions(controller.Options{MaxConcurrentReconciles: o.workers})
+	if o.ownsSecrets {
+		b.Owns(&corev1.Secret{}, builder.OnlyMetadata)
+	}
+	if err := b.Complete(r); err != nil {
 		return 0, err
 	}
 
