@@ -29,8 +29,20 @@ const (
 // startNodeLifecycle taints nodes that are not ready or unreachable, and evicts the pods that do not tolerate it.
 func startNodeLifecycle(s *Set) error {
 	pods, all := s.shared.Core().V1().Pods(), s.shared.Core().V1().Nodes()
-	c, err := nodelifecycle.NewNodeLifecycleController(s.ctx, s.shared.Coordination().V1().Leases(), pods, all, s.shared.Apps().V1().DaemonSets(),
-		s.client, nodePeriod, nodeGrace, nodeGrace, emptiedRate, emptiedRate, largeCluster, unhealthyThreshold)
+	c, err := nodelifecycle.NewNodeLifecycleController(s.ctx, nodelifecycle.ControllerOptions{
+		LeaseInformer:               s.shared.Coordination().V1().Leases(),
+		PodInformer:                 pods,
+		NodeInformer:                all,
+		DaemonSetInformer:           s.shared.Apps().V1().DaemonSets(),
+		KubeClient:                  s.client,
+		NodeMonitorPeriod:           nodePeriod,
+		NodeStartupGracePeriod:      nodeGrace,
+		NodeMonitorGracePeriod:      nodeGrace,
+		EvictionLimiterQPS:          emptiedRate,
+		SecondaryEvictionLimiterQPS: emptiedRate,
+		LargeClusterThreshold:       largeCluster,
+		UnhealthyZoneThreshold:      unhealthyThreshold,
+	})
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 // such as "edit".
 func startRoleAggregation(s *Set) error {
 	roles := s.shared.Rbac().V1().ClusterRoles()
-	c := clusterroleaggregation.NewClusterRoleAggregation(roles, s.client.RbacV1())
+	c := clusterroleaggregation.NewClusterRoleAggregation(s.ctx, roles, s.client.RbacV1())
 	synced := roles.Informer().HasSyncedChecker()
 
 	s.running.Go(func() {

@@ -7,7 +7,6 @@ import (
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/informers"
-	"k8s.io/klog/v2"
 	tokens "k8s.io/kubernetes/pkg/controller/serviceaccount"
 	"k8s.io/kubernetes/pkg/serviceaccount"
 )
@@ -25,7 +24,7 @@ func startTokens(s *Set) error {
 		o.FieldSelector = "type=" + string(core.SecretTypeServiceAccountToken)
 	}))
 	c, err := tokens.NewTokensController(
-		klog.FromContext(s.ctx),
+		s.ctx,
 		s.shared.Core().V1().ServiceAccounts(),
 		factory.Core().V1().Secrets(),
 		s.client,

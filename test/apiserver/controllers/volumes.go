@@ -52,10 +52,9 @@ func startVolumes(s *Set) error {
 		return err
 	}
 	s.running.Go(func() { binder.Run(s.ctx) })
-	log := klog.FromContext(s.ctx)
 	return errors.Join(
-		s.run(pvcprotection.NewPVCProtectionController(log, c.PersistentVolumeClaims(), c.Pods(), s.client)),
-		s.run(pvprotection.NewPVProtectionController(log, c.PersistentVolumes(), s.client)),
+		s.run(pvcprotection.NewPVCProtectionController(s.ctx, c.PersistentVolumeClaims(), c.Pods(), s.client)),
+		s.run(pvprotection.NewPVProtectionController(s.ctx, c.PersistentVolumes(), s.client)),
 	)
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"k8s.io/client-go/util/flowcontrol"
-	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/controller/cronjob"
 	"k8s.io/kubernetes/pkg/controller/daemon"
 	"k8s.io/kubernetes/pkg/controller/deployment"
@@ -31,18 +30,20 @@ const (
 func init() { job.SyncJobBatchPeriod = jobDelay }
 
 func startServiceAccounts(s *Set) error {
-	return s.run(serviceaccount.NewServiceAccountsController(klog.FromContext(s.ctx), s.shared.Core().V1().ServiceAccounts(),
+	return s.run(serviceaccount.NewServiceAccountsController(s.ctx, s.shared.Core().V1().ServiceAccounts(),
 		s.shared.Core().V1().Namespaces(), s.client, serviceaccount.DefaultServiceAccountsControllerOptions()))
 }
 
 func startReplicaSets(s *Set) error {
+	// The two informers left out belong to a feature that is off.
 	return s.run(replicaset.NewReplicaSetController(s.ctx, s.shared.Apps().V1().ReplicaSets(), s.shared.Core().V1().Pods(),
-		s.client, replicaset.BurstReplicas), nil)
+		nil, nil, s.client, replicaset.BurstReplicas))
 }
 
 func startDeployments(s *Set) error {
+	// The informer left out belongs to a feature that is off.
 	return s.run(deployment.NewDeploymentController(s.ctx, s.shared.Apps().V1().Deployments(),
-		s.shared.Apps().V1().ReplicaSets(), s.shared.Core().V1().Pods(), s.client))
+		s.shared.Apps().V1().ReplicaSets(), s.shared.Core().V1().Pods(), nil, s.client))
 }
 
 func startJobs(s *Set) error {

@@ -16,8 +16,8 @@ import (
 	apps "k8s.io/api/apps/v1"
 	authentication "k8s.io/api/authentication/v1"
 	core "k8s.io/api/core/v1"
-	crds "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	crdclient "k8s.io/apiextensions-apiserver/pkg/client/clientset/clientset"
+	crds "k8s.io/apiextensions-api/pkg/apis/apiextensions/v1"
+	crdclient "k8s.io/apiextensions-api/pkg/client/clientset/clientset"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -140,8 +140,8 @@ func TestAPI(t *testing.T) {
 	t.Run("version", func(t *testing.T) {
 		v, err := c.Discovery().ServerVersion()
 		must(t, err)
-		if v.Major != "1" || v.Minor != "37" {
-			t.Errorf("version %s.%s; want 1.37", v.Major, v.Minor)
+		if v.Major != "1" || v.Minor != "38" {
+			t.Errorf("version %s.%s; want 1.38", v.Major, v.Minor)
 		}
 	})
 }

@@ -190,7 +190,7 @@ func (p *parts) guard(c *genericapiserver.Config, client kubernetes.Interface, s
 	p.admitAdmin(c)
 	var err error
 	c.Authorization.Authorizer, c.RuleResolver, _, err = controlplaneapiserver.BuildAuthorizer(ctx, o.CompletedOptions,
-		c.EgressSelector, c.APIServerID, shared)
+		c.EgressSelector, c.APIServerID, shared, client)
 	if err != nil {
 		return fmt.Errorf("configure authorization: %w", err)
 	}

@@ -22,10 +22,20 @@ import (
 // staging lists Kubernetes' staging modules: the k8s.io modules that are published with each
 // Kubernetes release, as v0.X.Y for Kubernetes v1.X.Y. They compile together only if all have the
 // same minor version, so a migration has to upgrade all of them at once.
-var staging = strings.Fields(`api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider cluster-bootstrap
-	code-generator component-base component-helpers controller-manager cri-api cri-client cri-streaming csi-translation-lib
-	dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager kube-proxy kube-scheduler kubectl
-	kubelet metrics mount-utils pod-security-admission sample-apiserver sample-cli-plugin sample-controller streaming`)
+var staging = strings.Fields(`api apiextensions-api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider
+	cluster-bootstrap code-generator component-base component-helpers controller-manager cri-api cri-client cri-streaming
+	csi-translation-lib dynamic-resource-allocation endpointslice externaljwt kms ktesting kube-aggregator kube-controller-manager
+	kube-proxy kube-scheduler kubectl kubelet metrics mount-utils pod-security-admission sample-apiserver sample-cli-plugin
+	sample-controller streaming`)
+
+// stagingOf returns the staging modules that exist at stagingVersion.
+func stagingOf(stagingVersion string) []string {
+	if semver.Compare(semver.MajorMinor(stagingVersion), "v0.38") >= 0 {
+		return staging
+	}
+	isNewInV38 := func(name string) bool { return name == "apiextensions-api" || name == "ktesting" }
+	return slices.DeleteFunc(slices.Clone(staging), isNewInV38)
+}
 
 const kubernetesModule = "k8s.io/kubernetes"
 
@@ -133,7 +143,7 @@ func raiseKubernetes(mod *modfile.File, stagingVersion string) error {
 	// k8s.io/kubernetes requires each staging module at v0.0.0, which does not exist, so a project
 	// that depends on it must replace them all. Add the missing replacements, because the new
 	// release may have more staging modules than the old one.
-	for _, name := range staging {
+	for _, name := range stagingOf(stagingVersion) {
 		if path := "k8s.io/" + name; !isReplaced[path] && origin.Required(mod, kubernetesModule) != "" {
 			errs = append(errs, mod.AddReplace(path, "v0.0.0", path, stagingVersion))
 		}

@@ -45,7 +45,25 @@ func TestStagingModulesAreThoseOfTheServer(t *testing.T) {
 	for _, replace := range mod.Replace {
 		want = append(want, strings.TrimPrefix(replace.Old.Path, "k8s.io/"))
 	}
+	slices.Sort(want)
 	if !slices.Equal(staging, want) {
 		t.Errorf("staging = %v, want %v", staging, want)
+	}
+}
+
+// A project that depends on k8s.io/kubernetes gets a replace line for each staging module, but none
+// that leads to a version which was never published.
+func TestOnlyExistingStagingModulesAreReplaced(t *testing.T) {
+	for version, want := range map[string]bool{"v0.37.4": false, "v0.38.0": true} {
+		mod, err := modfile.Parse("go.mod", []byte("module example.com/x\nrequire k8s.io/kubernetes v1.36.0\n"), nil)
+		must(t, err)
+		must(t, raiseKubernetes(mod, version))
+
+		for _, path := range []string{"k8s.io/apiextensions-api", "k8s.io/ktesting"} {
+			got := slices.ContainsFunc(mod.Replace, func(r *modfile.Replace) bool { return r.Old.Path == path })
+			if got != want {
+				t.Errorf("at %s, %s is replaced: %t, want %t", version, path, got, want)
+			}
+		}
 	}
 }

@@ -113,6 +113,9 @@ func (b *testStorage) UpdatePrefixTransformer(modify storagetesting.PrefixTransf
 	return func() { b.setTransformer(b.prefix) }
 }
 
+// UnderlyingStorage implements storagetesting.InterfaceWithPrefixTransformer.
+func (b *testStorage) UnderlyingStorage() storage.Interface { return b.Storage }
+
 // UpdateTransformer implements storagetesting.InterfaceWithTransformerOverride.
 func (b *testStorage) UpdateTransformer(modify storagetesting.TransformerModifier) func() {
 	was := b.Storage.transformer
@@ -188,7 +191,6 @@ var suite = map[string]func(*testing.T, Options){
 	},
 	"RunTestCreateWithTTL":                           plain(storagetesting.RunTestCreateWithTTL),
 	"RunTestCreateWithKeyExist":                      plain(storagetesting.RunTestCreateWithKeyExist),
-	"RunTestGet":                                     plain(storagetesting.RunTestGet),
 	"RunTestUnconditionalDelete":                     plain(storagetesting.RunTestUnconditionalDelete),
 	"RunTestConditionalDelete":                       plain(storagetesting.RunTestConditionalDelete),
 	"RunTestDeleteWithSuggestion":                    plain(storagetesting.RunTestDeleteWithSuggestion),
@@ -200,6 +202,17 @@ var suite = map[string]func(*testing.T, Options){
 	"RunTestPreconditionalDeleteWithSuggestion":      plain(storagetesting.RunTestPreconditionalDeleteWithSuggestion),
 	"RunTestPreconditionalDeleteWithOnlySuggestionPass": plain(
 		storagetesting.RunTestPreconditionalDeleteWithOnlySuggestionPass),
+	"RunTestGet": withTestStorage(func(b *testStorage, t *testing.T) { storagetesting.RunTestGet(b.ctx, t, b, b.increase) }),
+	"RunTestDeleteOnce": withTestStorage(func(b *testStorage, t *testing.T) {
+		storagetesting.RunTestDeleteOnce(b.ctx, t, b, "", b.codec)
+	}),
+	"RunTestUpdateOnce": withTestStorage(func(b *testStorage, t *testing.T) {
+		storagetesting.RunTestUpdateOnce(b.ctx, t, b, "", b.codec)
+	}),
+	"RunTestOptimisticConcurrency": withTestStorage(func(b *testStorage, t *testing.T) {
+		recorded := newRecordedStorage(b)
+		storagetesting.RunTestOptimisticConcurrency(b.ctx, t, recorded, false, recorded.recorder)
+	}),
 	"RunTestList": func(t *testing.T, o Options) {
 		b := newTestStorage(t, o)
 		storagetesting.RunTestList(b.ctx, t, b, b.compact, false, nil)
@@ -302,8 +315,22 @@ var suite = map[string]func(*testing.T, Options){
 		b := unsafeDeletion(t, o)
 		storagetesting.RunTestWatchWithUnsafeDelete(b.ctx, t, b, errFlipped)
 	},
-	"RunTestWatchDeleteEventObjectHaveLatestRV": plain(storagetesting.RunTestWatchDeleteEventObjectHaveLatestRV),
-	"RunTestWatchInitializationSignal":          plain(storagetesting.RunTestWatchInitializationSignal),
+	"RunTestWatchDeleteEventObjectHaveLatestRV": func(t *testing.T, o Options) {
+		for _, namespaced := range []bool{false, true} {
+			for _, withoutPrevKV := range []bool{false, true} {
+				b := newTestStorage(t, o)
+				storagetesting.RunTestWatchDeleteEventObjectHaveLatestRV(b.ctx, t, b, namespaced, withoutPrevKV, nil)
+			}
+		}
+	},
+	"RunTestWatchMultiKeyTransaction": withTestStorage(func(b *testStorage, t *testing.T) {
+		storagetesting.RunTestWatchMultiKeyTransaction(b.ctx, t, b, deletingClient(b.store))
+	}),
+	"RunTestWatchResync": withTestStorage(func(b *testStorage, t *testing.T) {
+		storagetesting.RunTestWatchResync(b.ctx, t, b, false, false, b.compact, nil, nil)
+	}),
+	"RunTestWatchWithoutPrevKVReverseError": plain(nil),
+	"RunTestWatchInitializationSignal":      plain(storagetesting.RunTestWatchInitializationSignal),
 	"RunOptionalTestProgressNotify": withTestStorage(func(b *testStorage, t *testing.T) {
 		storagetesting.RunOptionalTestProgressNotify(b.ctx, t, b, b.increase)
 	}),
@@ -318,8 +345,11 @@ var suite = map[string]func(*testing.T, Options){
 	}),
 }
 
-// skipped names the functions that cannot be run, with the reason. There are none.
-var skipped = map[string]string{}
+// skipped names the functions that cannot be run, with the reason.
+var skipped = map[string]string{
+	"RunTestWatchWithoutPrevKVReverseError": "it makes etcd's storage fail to derive a deleted object from its key, " +
+		"whereas Storage always has the object",
+}
 
 // benchmarks are the functions that bench_test.go runs.
 var benchmarks = []string{"RunBenchmarkStoreList", "RunBenchmarkStoreStats", "RunBenchmarkWriteThroughput"}

@@ -14,10 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/conversion"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apiserver/pkg/features"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/storage/etcd3/metrics"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 )
 
 // GetList implements storage.Interface. The items may share memory with other lists and watches: callers may change their
@@ -160,8 +158,6 @@ func (l *listing) finish(list runtime.Object) error {
 	if err := l.st.versioner.UpdateList(list, uint64(l.view.rev), token, remaining); err != nil {
 		return err
 	}
-	if utilfeature.DefaultFeatureGate.Enabled(features.ShardedListAndWatch) {
-		l.opts.Predicate.SetShardInfoOnList(list)
-	}
+	l.opts.Predicate.SetShardInfoOnList(list)
 	return nil
 }

@@ -101,7 +101,7 @@ func podStorageFromRESTOptions(t *testing.T, store *Store) *Storage {
 	noError(t, err)
 
 	newPod := func() runtime.Object { return &example.Pod{} }
-	pods, destroy, err := options.Decorator(options.StorageConfig, "/pods", nil, newPod, nil, nil, nil, nil)
+	pods, destroy, err := options.Decorator(options.StorageConfig, "/pods", nil, nil, newPod, nil, nil, nil, nil)
 	noError(t, err)
 	t.Cleanup(destroy)
 	return pods.(*Storage)

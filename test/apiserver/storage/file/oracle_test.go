@@ -48,7 +48,7 @@ func newOracle(t *testing.T, seed int64) *oracle {
 	o := &oracle{t: t, rng: rand.New(rand.NewSource(seed)), ours: newTestStorage(t, Options{Mode: Memory}), kv: &plainKV{}}
 	versioner := storage.APIObjectVersioner{}
 	theirs, err := etcd3.New(o.kv.client(ctx), nil, o.ours.codec, o.ours.opts.NewFunc,
-		func() runtime.Object { return &example.PodList{} }, "", "/pods/", schema.GroupResource{Resource: "pods"},
+		func() runtime.Object { return &example.PodList{} }, nil, "", "/pods/", schema.GroupResource{Resource: "pods"},
 		storagetesting.NewPrefixTransformer([]byte(testPrefix), false), etcd3.NewDefaultLeaseManagerConfig(),
 		etcd3.NewDefaultDecoder(o.ours.codec, versioner), versioner)
 	if err != nil {

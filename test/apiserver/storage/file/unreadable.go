@@ -39,12 +39,13 @@ func (e *unreadableError) Error() string {
 }
 func (e *unreadableError) Unwrap() []error { return []error{e.step, e.cause} }
 
-// markingTransformer returns an unreadableError if an object cannot be transformed.
+// markingTransformer returns an unreadableError if an object cannot be transformed, unless the transformer says that the data
+// is intact, as it does for a compression that only a newer server knows.
 type markingTransformer struct{ value.Transformer }
 
 func (t markingTransformer) TransformFromStorage(ctx context.Context, data []byte, dataCtx value.Context) ([]byte, bool, error) {
 	out, stale, err := t.Transformer.TransformFromStorage(ctx, data, dataCtx)
-	if err != nil {
+	if value.IsDataCorruption(err) {
 		err = &unreadableError{step: errTransform, cause: err}
 	}
 	return out, stale, err
@@ -117,12 +118,16 @@ func (l *listFailures) err(resource schema.GroupResource) error {
 }
 
 // loadUnreadable returns the state for deleting an object that cannot be read. It is an error if the object can be read.
-func (st *Storage) loadUnreadable(ctx context.Context, key string, v *version) (*state, error) {
+func (st *Storage) loadUnreadable(ctx context.Context, key string, v *version, rev int64) (*state, error) {
 	if v == nil {
-		return nil, storage.NewKeyNotFoundError(key, 0)
+		return nil, storage.NewKeyNotFoundError(key, rev)
 	}
-	if _, err := st.decodeVersion(ctx, v, v.mod); err == nil {
+	_, err := st.decodeVersion(ctx, v, v.mod)
+	if err == nil {
 		return nil, storage.NewInvalidObjError(key, "the object can be read: delete it without this option")
+	}
+	if !value.IsDataCorruption(err) {
+		return nil, err
 	}
 	return &state{rev: v.mod}, nil
 }
