@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
@@ -15,6 +16,11 @@ import (
 // Split returns the text of each document, including those that have only comments. If a separator
 // is malformed, Split returns the documents before it along with an error.
 func Split(text []byte) ([][]byte, error) {
+	// Before v0.38, apimachinery loses a last line that has no line end and exactly fills its buffer.
+	if len(text) > 0 && !bytes.HasSuffix(text, []byte("\n")) {
+		text = append(slices.Clip(text), '\n')
+	}
+
 	var documents [][]byte
 	reader := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text)))
 	for {
