@@ -154,7 +154,7 @@ func (f *namespacedInstall) runFromManual(text string) {
 	cmd.WaitDelay = time.Second
 
 	if output, err := cmd.CombinedOutput(); err != nil {
-		f.Fatalf("these commands, which need bash, kubectl and jq in PATH, have failed: %v\n%s\n%s", err, script, output)
+		f.Fatalf("these commands, which need bash and kubectl in PATH, have failed: %v\n%s\n%s", err, script, output)
 	}
 }
 

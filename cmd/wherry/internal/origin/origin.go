@@ -28,7 +28,7 @@ import (
 const (
 	// Number is the release that this source belongs to or, between releases, the next one. It must
 	// match the changelog's top heading and the README.
-	Number = "0.27.0"
+	Number = "0.28.0"
 	// Root is the path of Wherry's root module.
 	Root = "github.com/wherry-dev/wherry"
 	// Test is the path of the module that contains envtest.
