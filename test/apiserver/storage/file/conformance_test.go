@@ -25,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apiserver/pkg/apis/example"
 	examplev1 "k8s.io/apiserver/pkg/apis/example/v1"
 	"k8s.io/apiserver/pkg/features"
@@ -147,6 +148,25 @@ func (b *testStorage) compact(ctx context.Context, t *testing.T, resourceVersion
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// compactBehindWatches compacts the store once every watch has read its events. etcd pushes an event to its watches during the
+// write, whereas ours read it from the history afterwards, which the store's own compactions leave them minutes to do.
+func (b *testStorage) compactBehindWatches(ctx context.Context, t *testing.T, resourceVersion string) {
+	haveRead := func(context.Context) (bool, error) {
+		b.store.mu.Lock()
+		defer b.store.mu.Unlock()
+		for _, subscriptions := range b.store.subscriptions.byPrefix {
+			if slices.ContainsFunc(subscriptions, func(sub *subscription) bool { return sub.unread != 0 }) {
+				return false, nil
+			}
+		}
+		return true, nil
+	}
+	if err := wait.PollUntilContextTimeout(ctx, time.Millisecond, time.Minute, true, haveRead); err != nil {
+		t.Fatalf("a watch has not read its events: %v", err)
+	}
+	b.compact(ctx, t, resourceVersion)
 }
 
 // stored checks what is in the store itself.
@@ -327,7 +347,7 @@ var suite = map[string]func(*testing.T, Options){
 		storagetesting.RunTestWatchMultiKeyTransaction(b.ctx, t, b, deletingClient(b.store))
 	}),
 	"RunTestWatchResync": withTestStorage(func(b *testStorage, t *testing.T) {
-		storagetesting.RunTestWatchResync(b.ctx, t, b, false, false, b.compact, nil, nil)
+		storagetesting.RunTestWatchResync(b.ctx, t, b, false, false, b.compactBehindWatches, nil, nil)
 	}),
 	"RunTestWatchWithoutPrevKVReverseError": plain(nil),
 	"RunTestWatchInitializationSignal":      plain(storagetesting.RunTestWatchInitializationSignal),
