@@ -92,7 +92,7 @@ var builtin = map[string]map[string]traits{
 		"SubjectAccessReview":      clusterScoped | versioned,
 	},
 	"autoscaling": {
-		"HorizontalPodAutoscaler": hasStatus,
+		"HorizontalPodAutoscaler": hasStatus | hasGeneration,
 	},
 	"batch": {
 		"CronJob": hasStatus | hasGeneration,
@@ -100,8 +100,8 @@ var builtin = map[string]map[string]traits{
 	},
 	"certificates.k8s.io": {
 		"CertificateSigningRequest": clusterScoped | hasStatus,
-		"ClusterTrustBundle":        clusterScoped | versioned,
-		"PodCertificateRequest":     hasStatus,
+		"ClusterTrustBundle":        clusterScoped | versioned | hasGeneration,
+		"PodCertificateRequest":     versioned | hasStatus | hasGeneration,
 	},
 	"coordination.k8s.io": {
 		"Lease":          versioned | upserted,

@@ -30,13 +30,14 @@ var (
 		StorageVersionMigration VolumeAttachment VolumeAttributesClass`))
 
 	kindsWithGeneration = slices.Concat(admissionKinds, strings.Fields(`
-		CronJob DaemonSet Deployment DeviceClass EndpointSlice FlowSchema Ingress IngressClass Job
-		NetworkPolicy Pod PodDisruptionBudget PodTemplate PriorityClass PriorityLevelConfiguration
-		ReplicaSet ReplicationController ResourceSlice StatefulSet`))
+		ClusterTrustBundle CronJob DaemonSet Deployment DeviceClass EndpointSlice FlowSchema
+		HorizontalPodAutoscaler Ingress IngressClass Job NetworkPolicy Pod PodCertificateRequest
+		PodDisruptionBudget PodTemplate PriorityClass PriorityLevelConfiguration ReplicaSet
+		ReplicationController ResourceSlice StatefulSet`))
 
 	kindsThatNeedAVersion = slices.Concat(admissionKinds, strings.Fields(`
-		ClusterTrustBundle ComponentStatus CSIDriver Lease PodDisruptionBudget RuntimeClass
-		StorageVersionMigration VolumeAttachment`))
+		ClusterTrustBundle ComponentStatus CSIDriver Lease PodCertificateRequest PodDisruptionBudget
+		RuntimeClass StorageVersionMigration VolumeAttachment`))
 
 	kindsThatUpdateCreates = strings.Fields(`
 		ClusterRole ClusterRoleBinding Endpoints Event Lease LimitRange Role RoleBinding
@@ -44,8 +45,7 @@ var (
 )
 
 // incompleteKinds are skipped, because the fake client lacks one of their properties.
-var incompleteKinds = strings.Fields(`
-	CSINode CSIStorageCapacity DeviceTaintRule HorizontalPodAutoscaler PodCertificateRequest`)
+var incompleteKinds = strings.Fields(`CSINode CSIStorageCapacity DeviceTaintRule`)
 
 // The fake client treats each stable built-in kind as the API server does, even without its Go
 // type.
