@@ -28,6 +28,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/metrics/server"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 const (
@@ -109,6 +110,7 @@ func (e *eventPosts) RoundTrip(req *http.Request) (*http.Response, error) {
 // events are dropped without retries, and the failing reconcile is retried less and less often. All other writes work. Then the
 // namespace and its objects are deleted, handlers get the events, and a new namespace of that name is empty.
 func TestTerminatingNamespace(t *testing.T) {
+	harness.Need(t, harness.NamespaceController)
 	bye := namespace(t)
 	posts := &eventPosts{namespace: bye}
 	cfg := rest.CopyConfig(config)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/kubetools"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -40,6 +41,10 @@ func TestMain(m *testing.M) {
 func run(m *testing.M) int {
 	env = &envtest.Environment{Cluster: true}
 	return harness.Run(m, env, func(config *rest.Config) (err error) {
+		// Some tests run the shell blocks of a page.
+		if err := kubetools.Kubectl(); err != nil {
+			return err
+		}
 		if c, err = client.New(config, client.Options{}); err != nil {
 			return err
 		}

@@ -96,6 +96,7 @@ func (c connection) Create(ctx context.Context, desired *provider.Database) erro
 
 // TestFaultsWithoutHTTP is like TestFaults, but injects the faults into the calls of the client.
 func TestFaultsWithoutHTTP(t *testing.T) {
+	harness.Need(t, harness.Snapshots)
 	t.Parallel()
 	credentials, db := newCredentialsAndDatabase("default")
 	env := &envtest.Environment{CRDDirectoryPaths: []string{crdDir}}

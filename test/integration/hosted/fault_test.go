@@ -30,6 +30,7 @@ var plans = flag.Int("plans", 8, "how many plans TestFaults tries; 0 means all")
 //
 // A failure prints the command that repeats its plan. To cover more, add a step.
 func TestFaults(t *testing.T) {
+	harness.Need(t, harness.Snapshots)
 	t.Parallel()
 	credentials, db := newCredentialsAndDatabase("default")
 	env := &envtest.Environment{CRDDirectoryPaths: []string{crdDir}}

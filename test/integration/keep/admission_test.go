@@ -25,6 +25,7 @@ import (
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
@@ -199,6 +200,7 @@ spec: {policyName: $NAMESPACE, validationActions: [Deny]}`
 // While a child violates a policy, the server rejects even patches of its metadata. Apply must
 // still be able to correct the child, drop its old fields, and retain it.
 func TestOldChildViolatesAPolicy(t *testing.T) {
+	harness.NeedKubernetes(t, 30, "ValidatingAdmissionPolicy")
 	f := newFixture(t)
 	for _, name := range []string{"plain", "retained"} {
 		old := f.configMap(name, "bad")

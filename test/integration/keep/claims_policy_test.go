@@ -10,10 +10,12 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // The manual advises against Parallel, and the policy is immutable, so Replace must be a way out.
 func TestReplaceChangesThePodManagementPolicy(t *testing.T) {
+	harness.Need(t, harness.Collector)
 	f := newFixture(t)
 	apply := func(policy appsv1.PodManagementPolicyType) error {
 		broker := f.broker(3, "db:1")

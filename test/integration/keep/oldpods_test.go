@@ -14,6 +14,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // These tests cover which ConfigMaps and Secrets a plain Apply spares for the old pods of a rollout.
@@ -111,6 +112,7 @@ func TestWhatIsSparedForOldPods(t *testing.T) {
 
 // The status of a StatefulSet that has just replaced another counts no pods, although they are running.
 func TestConfigMapSurvivesTheReplacementOfAStatefulSet(t *testing.T) {
+	harness.Need(t, harness.Collector)
 	f := newFixture(t)
 	f.must(f.applyChildren(f.configMap("old", "x"), keep.With(f.object(statefulSetYAML), keep.Replace)))
 	f.patchStatus(f.getStatefulSet(), `{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"readyReplicas":2,"availableReplicas":2}`)

@@ -13,6 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // A queue manager such as Kueue suspends a new Job. When the Job's turn has come, it adds the tolerations
@@ -62,6 +63,7 @@ func TestStartedJobIsAcceptedIfTheCacheDropsManagedFields(t *testing.T) {
 
 // What the operator itself changes must not be ignored.
 func TestOwnChangeOfAStartedJobIsNoticed(t *testing.T) {
+	harness.Need(t, harness.Collector)
 	f := newFixture(t)
 	job := f.startQueuedJob(keep.Replace)
 

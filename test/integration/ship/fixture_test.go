@@ -44,7 +44,7 @@ func newFixture(t *testing.T) fixture {
 
 	env := &envtest.Environment{UseExistingCluster: new(false)}
 	config := harness.Start(t, env)
-	if os.Getenv("WHERRY_STOCK") != "" {
+	if harness.IsStock() {
 		finalizeNamespaces(t, config)
 	}
 	kubeconfig := filepath.Join(dir, "kubeconfig")
