@@ -106,3 +106,26 @@ func (b freezingBody) Read(into []byte) (int, error) {
 		}
 	}
 }
+
+// An ordinary Secret is not cached, so it is always applied. Pruning needs no List for it, though,
+// while the watched metadata shows no other member of the set.
+func TestWantedSecretCostsNoList(t *testing.T) {
+	f := newFixture(t)
+	settings := func() *corev1.Secret {
+		return &corev1.Secret{ObjectMeta: f.named("settings"), Data: map[string][]byte{"mode": []byte("fast")}}
+	}
+	var isWanted atomic.Bool
+	isWanted.Store(true)
+	requests := f.startLikeANewProject(func() []client.Object {
+		if isWanted.Load() {
+			return []client.Object{settings()}
+		}
+		return nil
+	})
+	f.waitUntilTrue("a reconcile has sent only the apply", func() bool { return requests.Load() == 1 })
+
+	isWanted.Store(false)
+
+	f.waitUntilTrue("the Secret is pruned", func() bool { return !f.exists(settings()) })
+	f.waitUntilTrue("a reconcile has sent no request", func() bool { return requests.Load() == 0 })
+}
