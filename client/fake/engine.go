@@ -142,6 +142,10 @@ func (e *engine) removeRecord(w *write, old *record, last client.Object) (client
 	} else {
 		deleted.SetResourceVersion(last.GetResourceVersion())
 	}
+	if last != old.obj {
+		// Since Kubernetes 1.38, the write that removes the last finalizer gets the deletion's version.
+		last.SetResourceVersion(deleted.GetResourceVersion())
+	}
 	if err := e.storage.remove(w.k, w.key, deleted); err != nil {
 		return nil, err
 	}

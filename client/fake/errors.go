@@ -105,10 +105,7 @@ func (k *kind) noDeleteCollection(why string) error {
 	}}
 	if !isBuiltin(k.gvk.Group) {
 		err.ErrStatus.Code, err.ErrStatus.Reason = http.StatusNotFound, metav1.StatusReasonNotFound
-		err.ErrStatus.Message = fmt.Sprintf("the server could not find the requested resource (delete %s)", k.resource())
-		err.ErrStatus.Details = &metav1.StatusDetails{Group: k.gvr.Group, Kind: k.gvr.Resource, Causes: []metav1.StatusCause{{
-			Type: metav1.CauseTypeUnexpectedServerResponse, Message: "404 page not found",
-		}}}
+		err.ErrStatus.Message = "404 page not found"
 	}
 	err.ErrStatus.Message += fmt.Sprintf(" (delete all of %s: %s)", k.gvk.GroupKind(), why)
 	return err

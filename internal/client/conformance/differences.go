@@ -29,5 +29,10 @@ var Differences = []Difference{
 	{"apply/*/no owner", "error.message", "Wherry's real client adds a hint to the server's message"},
 	{"*/*", "object was modified", "tests compare a conflict with the text of controller-runtime's fake"},
 	{"*/*/*", "object was modified", "as above"},
+	{"create/*/bad owner", "must not be empty", "the fake validates metadata with apimachinery, whose words Kubernetes 1.38 no longer uses"},
+	{"update/*/deletionTimestamp", "field is immutable", "as before 1.38, the fake shows the value, and reports the field only once"},
+	{"patch/*/merge, deletionTimestamp", "field is immutable", "as above"},
+	{"patch/*/merge, UID", "field is immutable", "as above"},
+	{"apply/*/other UID", "field is immutable", "as above"},
 	{"list/field without index", "error.", "the fake behaves like a cached client, which returns this error for a missing index"},
 }
