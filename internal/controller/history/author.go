@@ -114,12 +114,14 @@ func claimVersion(id string, c claim) (changed bool) {
 }
 
 // authorOf returns the write that made a change, or the zero claim if no controller in this process
-// made it.
-func authorOf(id string) (c claim) {
-	withVersion(id, func(v *version) {
-		if v.madeBy(v.claim) {
-			c = v.claim
-		}
-	})
-	return c
+// made it. It adds no record, because at a start it is asked about every object.
+func authorOf(id string) claim {
+	versionsMu.Lock()
+	defer versionsMu.Unlock()
+
+	stored, _ := versions.Get(id)
+	if v, known := stored.(*version); known && v.madeBy(v.claim) {
+		return v.claim
+	}
+	return claim{}
 }

@@ -129,3 +129,12 @@ func TestRunIsWokenByControllersOnlyIfByNothingElse(t *testing.T) {
 	run.events = append(run.events, &sighting{id: "change-by-user"})
 	expect.Equal(t, "wokenBy after a user's change too", run.wokenBy(), nil)
 }
+
+// At a start, each object's run asks for the author of its first event, which has none.
+func TestLookingForAnAuthorStoresNothing(t *testing.T) {
+	ForgetAuthors()
+	changeID := NewEvent(priorityqueue.Initial, nil, &corev1.Pod{Name: "web"}).Change().IDs[0]
+
+	expect.Equal(t, "author", authorOf(changeID).controller, "")
+	expect.Equal(t, "remembered changes", versions.Len(), 0)
+}
