@@ -172,7 +172,7 @@ func (w *window) echo(fields []field, why reason) (l *loop) {
 		case w.often(w.reactions) && (inStatus(f.path) || !w.most(t.own.changes+w.conflicts)): // these can be news that the controller follows
 		case l == nil:
 			l = &loop{reason: why, kind: f.kind, object: f.name, fields: f.path, other: t.by, reorders: t.reorders()}
-			reportsSteps := steps && inStatus(f.path)
+			reportsSteps := steps && canReport(f.path)
 			// In a backlog, even a few quick steps outlast a period.
 			canEnd := steps || !restless || why == ring || w.isProlonged
 			makesProgress := t.advances() && canEnd
@@ -186,6 +186,12 @@ func (w *window) echo(fields []field, why reason) (l *loop) {
 		l.reason, l.doubtful = failedWrite, false
 	}
 	return l
+}
+
+// canReport reports whether a field is in one of the places where controllers note how far they
+// have come: a status, the data of a ConfigMap, or an annotation.
+func canReport(path string) bool {
+	return inStatus(path) || strings.HasPrefix(path, "data") || strings.HasPrefix(path, "metadata.annotations")
 }
 
 // requeues finds a reconciler that asks for runs all the time.

@@ -289,13 +289,13 @@ var loops = map[string]struct {
 			return reconcile.Result{}, errors.Join(controllerutil.SetControllerReference(web, settings, w.GetScheme()), w.GetClient().Create(ctx, settings))
 		})
 	}},
-	"a counter in an annotation": {[]string{"metadata.annotations[example.com/runs] of Widget default/web"}, func(w *world) {
+	"a resourceVersion in an annotation": {[]string{"metadata.annotations[example.com/resource-version] of Widget default/web"}, func(w *world) {
 		runs := 0
 		w.complete(w.widgets("a"), func(ctx context.Context, web *unstructured.Unstructured) (reconcile.Result, error) {
 			if runs++; w.calm && runs > 8 {
 				return reconcile.Result{}, nil
 			}
-			web.SetAnnotations(map[string]string{"example.com/runs": fmt.Sprint(runs)})
+			web.SetAnnotations(map[string]string{"example.com/resource-version": web.GetResourceVersion()})
 			return reconcile.Result{}, w.GetClient().Update(ctx, web)
 		})
 	}},

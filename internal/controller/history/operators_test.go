@@ -130,6 +130,14 @@ func TestOperatorWithRealWorkGetsNoWarning(t *testing.T) {
 		})
 	})
 
+	expectNoWarning(t, "steps that are counted in an annotation", func(w *world) {
+		step := 0
+		w.addPodOwner(func(ctx context.Context) error {
+			step++
+			return w.annotateWidget(ctx, "example.com/step", strconv.Itoa(step))
+		})
+	})
+
 	expectNoWarning(t, "short burst, and a reconcile much later", func(w *world) {
 		burstEnd := time.Now().Add(3 * time.Second)
 		w.every(6*time.Second, func(int) { w.editPod("app", "status.phase", "Running") })
@@ -256,6 +264,16 @@ func TestEndlessProgressGetsAWarning(t *testing.T) {
 				})
 			},
 			want: "the controller changes status.runs of Widget default/web in each run",
+		},
+		"raises a counter in an annotation": {
+			setUp: func(w *world) {
+				runs := 0
+				w.addFastPodOwner(func(ctx context.Context) error {
+					runs++
+					return w.annotateWidget(ctx, "example.com/runs", strconv.Itoa(runs))
+				})
+			},
+			want: "the controller changes metadata.annotations[example.com/runs] of Widget default/web in each run",
 		},
 		"creates Pods": {
 			setUp: func(w *world) {
@@ -444,4 +462,9 @@ func (w *world) applyHostname(ctx context.Context, podName, hostname string) err
 func (w *world) patchWidgetStatus(ctx context.Context, field, value string) error {
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"status":{%q:%q}}`, field, value))
 	return w.GetClient().Status().Patch(ctx, widget(), patch)
+}
+
+func (w *world) annotateWidget(ctx context.Context, key, value string) error {
+	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, key, value))
+	return w.GetClient().Patch(ctx, widget(), patch)
 }

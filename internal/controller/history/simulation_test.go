@@ -175,6 +175,7 @@ func (s *simulation) object(id string) *unstructured.Unstructured {
 
 	// The Recorder compares maps key by key only if they are not empty.
 	obj := &unstructured.Unstructured{Object: map[string]any{
+		"data":   map[string]any{"filler": ""},
 		"spec":   map[string]any{"filler": ""},
 		"status": map[string]any{"filler": ""},
 	}}
@@ -256,7 +257,16 @@ func updateWithConflict(s *simulation) {
 
 func currentTime(int) string       { return time.Now().Format(time.RFC3339Nano) }
 func risingNumber(round int) int64 { return int64(round) }
-func newText(round int) string     { return fmt.Sprint("text ", round) }
+
+// newText spells the round with letters, because digits would make the text a counter.
+func newText(round int) string {
+	return "text " + strings.Map(func(digit rune) rune { return digit - '0' + 'a' }, strconv.Itoa(round))
+}
+
+// countIn returns a text with the round in the place of %d.
+func countIn(format string) func(int) string {
+	return func(round int) string { return fmt.Sprintf(format, round) }
+}
 
 func constant(text string) func(int) string {
 	return func(int) string { return text }

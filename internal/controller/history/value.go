@@ -25,12 +25,18 @@ type value struct {
 	sum       uint32 // the checksum of the new content
 	timeOnly  bool   // nothing but timestamps has changed
 	reordered bool   // the old and new JSON consist of the same bytes
-	counter   bool   // the field may record progress: it is a number, or part of the status
+	counter   bool   // the field may record progress: only numbers change, or it is in the status
 	success   bool   // the field says that a pod or a Job has succeeded
 }
 
 // timestamps matches times of day, readings of Go's monotonic clock, and Unix times.
 var timestamps = regexp.MustCompile(`\d\d:\d\d:\d\d[.\d]*|m=\+[.\d]+|\b[12]\d{9}(\d{3})*\b`)
+
+// digits matches the numbers in a text.
+var digits = regexp.MustCompile(`\d+`)
+
+// copiedVersion matches the path of a text that mirrors an object's generation or resourceVersion.
+var copiedVersion = regexp.MustCompile(`(?i)(generation|resource-?version)]?$`)
 
 // value returns the summary of d.
 func (d difference) value() value {
@@ -48,6 +54,13 @@ func (d difference) value() value {
 
 	if max(len(before), len(after)) <= maxValue {
 		v.timeOnly = d.path != managedFields && bytes.Equal(timestamps.ReplaceAll(before, nil), timestamps.ReplaceAll(after, nil))
+
+		// A ConfigMap or an annotation can count only in a text, such as "12" or "step 12 of 200".
+		isText := bytes.HasPrefix(after, []byte(`"`))
+		onlyDigits := isText && bytes.Equal(digits.ReplaceAll(before, nil), digits.ReplaceAll(after, nil))
+		if onlyDigits && !v.timeOnly && !copiedVersion.MatchString(d.path) {
+			v.counter = true
+		}
 
 		// Comparing the sorted bytes is a cheap approximation of "same items, different order".
 		slices.Sort(before)

@@ -4,6 +4,7 @@
 package history
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -116,6 +117,38 @@ func TestOwnWritesAreALoopUnlessTheyCanBeProgress(t *testing.T) {
 		"new text in the status": {
 			round: reconcile(patch(owner, "status.a", newText)),
 			want:  loopOn(ownWrite, owner, "status.a").orProgress(),
+		},
+	})
+}
+
+// A ConfigMap or an annotation can hold only texts, so a text in which a number rises is a counter
+// too. A copy of a version is not, because that also rises in a loop.
+func TestCounterInATextCanBeProgress(t *testing.T) {
+	const notes = "ConfigMap/notes"
+	expectLoops(t, map[string]loopCase{
+		"only a number": {
+			round: reconcile(patch(notes, "data.step", countIn("%d"))),
+			want:  loopOn(ownWrite, notes, "data.step").orProgress(),
+		},
+		"a number among words": {
+			round: reconcile(patch(notes, "data.step", countIn("step %d of 200"))),
+			want:  loopOn(ownWrite, notes, "data.step").orProgress(),
+		},
+		"a number and a timestamp": {
+			round: reconcile(patch(notes, "data.at", currentTime), patch(notes, "data.step", countIn("%d"))),
+			want:  loopOn(ownWrite, notes, "data.at", "data.step").orProgress(),
+		},
+		"a Unix time": {
+			round: reconcile(patch(notes, "data.at", countIn("1700000%03d"))),
+			want:  loopOn(ownWrite, notes, "data.at"),
+		},
+		"a resourceVersion": {
+			round: reconcile(patch(notes, "data.resourceVersion", countIn("%d"))),
+			want:  loopOn(ownWrite, notes, "data.resourceVersion"),
+		},
+		"two numbers in turns": {
+			round: reconcile(patch(notes, "data.step", func(round int) string { return fmt.Sprint(round % 2) })),
+			want:  loopOn(ownWrite, notes, "data.step"),
 		},
 	})
 }
