@@ -16,12 +16,13 @@ import (
 type report[request comparable] struct {
 	extension.Hinter
 	extension.AbsenceChecker
+	debugpage.QueueSearcher
 	history    *history.Recorder[request]
 	controller *controller[request]
 }
 
 func (c *controller[request]) report() report[request] {
-	return report[request]{Hinter: c.coverage, AbsenceChecker: c, history: c.history, controller: c}
+	return report[request]{Hinter: c.coverage, AbsenceChecker: c, QueueSearcher: c.history, history: c.history, controller: c}
 }
 
 // State implements debugpage.Reporter.

@@ -4,8 +4,17 @@
 package priorityqueue
 
 import (
+	"maps"
+	"slices"
 	"time"
 )
+
+// Keys returns the keys that are queued or in flight, in no particular order.
+func (q *queue[T]) Keys() []T {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.Collect(maps.Keys(q.entries))
+}
 
 // InspectKeys returns the number of ready keys by priority, that of delayed keys,
 // and when each of the given keys becomes or became ready, if it is queued. Its

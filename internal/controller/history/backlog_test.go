@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -34,7 +35,9 @@ func (w *world) putPods(n int) {
 }
 
 // addPodController adds the controller "backlog".
-func (w *world) addPodController(work podWork) {
+func (w *world) addPodController(work podWork) { w.addPodControllerWith(controller.Options{}, work) }
+
+func (w *world) addPodControllerWith(options controller.Options, work podWork) {
 	slow := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 		pod := &corev1.Pod{}
 		if err := w.GetClient().Get(ctx, req.NamespacedName, pod); err != nil {
@@ -43,7 +46,7 @@ func (w *world) addPodController(work podWork) {
 		time.Sleep(backlogRun - latency)
 		return work(ctx, pod)
 	})
-	w.must(builder.ControllerManagedBy(w).For(&corev1.Pod{}).Named("backlog").Complete(slow))
+	w.must(builder.ControllerManagedBy(w).For(&corev1.Pod{}).Named("backlog").WithOptions(options).Complete(slow))
 }
 
 func (w *world) writeMessage(ctx context.Context, pod *corev1.Pod, message string) (reconcile.Result, error) {

@@ -16,11 +16,12 @@
 // pause, or heartbeats wake it for nothing. Each reason is logged once; a metric
 // counts the objects. The time that an object waits for a worker does not count
 // towards the five seconds, because many objects in a loop slow each other down.
+// However, a loop ends when its object's run hangs for 30 seconds, or all workers do.
 //
 // A controller that writes ever new objects, or follows what others change, makes
-// progress. What can be either, such as a number that rises in each run, is a loop
-// after a thousand runs. For an object that waits long for a worker, that includes any field that
-// keeps getting new values, and any conflict with a writer outside the process.
+// progress. What can be either, such as a number that rises in each run, even inside a text, is a
+// loop after a thousand runs. For an object that waits long for a worker, that includes any field
+// that keeps getting new values, and any conflict with a writer outside the process.
 //
 // To look for a loop, a Recorder compares the old and the new object in the events of a key that
 // runs often. For a large object that keeps changing, such as an EndpointSlice, an event can then

@@ -46,6 +46,7 @@ type Recorder[request comparable] struct {
 	objects      map[request]*object
 	counts       map[request]int // runs of each key since countedSince
 	countedSince time.Time
+	lastBegun    time.Time // when a worker last took a key
 	logged       map[loop]bool
 	watchErrors  map[*debugpage.WatchError]bool
 	queue        any
@@ -158,6 +159,14 @@ func (r *Recorder[request]) examine(key request, e *Event) {
 func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.Time) *Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.isStalled(now) {
+		// The objects may have been fixed while they waited, so a loop needs new evidence.
+		for _, o := range r.objects {
+			o.endExamination()
+		}
+	}
+	r.lastBegun = now
+
 	often := r.runsOften(taken.Key, now)
 	o := r.objects[taken.Key]
 	if o == nil {
@@ -194,8 +203,27 @@ func (r *Recorder[request]) NoteGoroutine(run *Run, goroutine writes.Goroutine) 
 // expire ends the examination of an object that has come to rest.
 func (o *object) expire(now time.Time) {
 	if o.window != nil && !o.running && now.Sub(o.window.ended) > maxIdle {
-		o.window, o.loop, o.suspect = nil, nil, 0
+		o.endExamination()
 	}
+}
+
+// endExamination drops the verdict about a loop, and the evidence for the next one.
+func (o *object) endExamination() { o.window, o.loop, o.suspect = nil, nil, 0 }
+
+// isStalled reports whether no run has begun for so long that the workers either hang or have
+// nothing to do. r.mu must be held.
+func (r *Recorder[request]) isStalled(now time.Time) bool {
+	return now.Sub(r.lastBegun) >= debugpage.HangsAfter
+}
+
+// isLooping reports whether the loop that was found for key is still going on. That includes the
+// wait for a worker, unless the key waits for its own run or for workers that hang.
+// r.mu must be held.
+func (r *Recorder[request]) isLooping(key request, o *object, now time.Time) bool {
+	if o.loop == nil {
+		return false
+	}
+	return now.Sub(o.last) < period || !o.running && !r.isStalled(now) && r.waitsForWorker(key)
 }
 
 // runsOften counts a run. r.mu must be held.
@@ -227,9 +255,14 @@ func (r *Recorder[request]) waitsForWorker(key request) bool {
 	return ok && queue.IsReady(key)
 }
 
+// nameOfKey returns the name under which the debug page and the log show a key.
+func nameOfKey[request comparable](key request) string {
+	return abridge(strings.TrimPrefix(fmt.Sprint(key), "/"), maxName)
+}
+
 // add adds an object, and drops another one if there are too many. r.mu must be held.
 func (r *Recorder[request]) add(key request) *object {
-	o := &object{name: abridge(strings.TrimPrefix(fmt.Sprint(key), "/"), maxName), late: r.dropped > 0}
+	o := &object{name: nameOfKey(key), late: r.dropped > 0}
 	if len(r.objects) >= maxObjects {
 		r.dropObject()
 	}
@@ -256,6 +289,9 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 		}
 		o.counter.add(now)
 		r.limitBytes(entry.bytes)
+	}
+	if hasHung := now.Sub(o.last) >= debugpage.HangsAfter; hasHung {
+		o.endExamination()
 	}
 	w := o.window
 	if w == nil {
@@ -303,9 +339,7 @@ func (r *Recorder[request]) State() debugpage.Controller {
 	defer r.mu.Unlock()
 	c := debugpage.Controller{Name: r.name, Workers: r.workers, Dropped: r.dropped, DroppedFailing: r.droppedFailing}
 	var due map[request]time.Time
-	if queue, ok := r.queue.(interface {
-		InspectKeys([]request) (map[int]int, int, map[request]time.Time)
-	}); ok {
+	if queue, ok := r.queue.(listableQueue[request]); ok {
 		c.Ready, c.Delayed, due = queue.InspectKeys(slices.Collect(maps.Keys(r.objects)))
 	}
 	for failed := range r.watchErrors {
@@ -323,7 +357,7 @@ func (r *Recorder[request]) State() debugpage.Controller {
 		if o.current != nil {
 			shown.RunningCauses = o.current.describeCauses()
 		}
-		if o.loop != nil && (now.Sub(o.last) < period || r.waitsForWorker(key)) {
+		if r.isLooping(key, o, now) {
 			shown.Loop = fmt.Sprintf("%s. Remedy: %s.", o.loop, o.loop.remedy())
 		}
 		c.Objects = append(c.Objects, shown)

@@ -26,7 +26,11 @@ type Controller struct {
 
 	WatchErrors []WatchError `json:"watchErrors,omitempty"`
 
-	hints []string // see extension.Hinter
+	// MoreQueued counts the queued objects that match a search, but that Objects has no room for.
+	MoreQueued int `json:"moreQueued,omitempty"`
+
+	hints  []string        // see extension.Hinter
+	queues []QueueSearcher // one for each shard
 }
 
 // WatchError says why a controller cannot begin to watch a kind, such as a missing CRD.

@@ -18,26 +18,28 @@ func notFound(view *document) (data map[string]string, _ *document, status int) 
 
 // unknownObject returns the page of an object that c has no record of. The page cannot tell a
 // dropped object from one that never ran, because a list of the dropped ones would grow forever.
-func (c *Controller) unknownObject(now time.Time, name string, q query) *document {
+func (o *Overview) unknownObject(now time.Time, c Controller, name string, q query) *document {
 	reason := "It has not reconciled this object since it started."
 	if c.Dropped > 0 {
 		reason = "If it has reconciled this object, the record was dropped, and the next run begins a new one. " + c.droppedFact()
 	}
 
 	facts := []string{fmt.Sprintf("! Controller %s has no record of %q.", c.Name, name), reason}
-	switch {
-	case c.Workers == 0:
+	if c.Workers == 0 {
 		facts = append(facts, c.notStartedFact())
-	case len(c.Ready) > 0 || c.busyWorkers() == c.Workers: // client-go's queue does not tell what is ready
-		facts = append(facts, fmt.Sprintf("The object may be waiting in the queue, with %d of %s busy.",
-			c.busyWorkers(), counted(c.Workers, "worker")))
+	}
+	sections := []section{{facts: append(facts, c.mayBeQueuedFacts()...)}}
+
+	// A kind that cannot be watched may be why the object's event has not come.
+	if problems := o.withOnly(c).problems(now, q, true); len(problems.rows) > 0 {
+		sections = append(sections, problems)
 	}
 	return &document{
 		title:    c.Name + " " + name,
 		up:       q.link(Path + c.Name),
 		updated:  now,
 		query:    q,
-		sections: []section{{facts: facts}},
+		sections: sections,
 	}
 }
 

@@ -20,9 +20,6 @@ const topObjects = 8 // of each controller on the overview
 
 func (o *Overview) view(now time.Time, q query, hadController bool) *document {
 	d := &document{title: "Controllers", updated: now, query: q, sections: o.summary(now, q, hadController)}
-	if o.Leader != nil {
-		d.sections = append(d.sections, section{facts: []string{"Leader: " + o.Leader.who() + "."}})
-	}
 	for _, c := range o.Controllers {
 		d.sections = append(d.sections, c.section(now, q, q.Get("q") == ""))
 	}
@@ -65,9 +62,16 @@ func (c *Controller) busyWorkers() (n int) {
 	return n
 }
 
-func (c *Controller) view(now time.Time, q query) *document {
-	alone := Overview{Controllers: []Controller{*c}}
-	sections := append(alone.summary(now, q, true), c.section(now, q, false))
+// withOnly returns o without the controllers other than c. The rest stays, because a reconciler
+// depends on the Lease and the shards, and can read any kind in the cache.
+func (o Overview) withOnly(c Controller) *Overview {
+	o.Controllers = []Controller{c}
+	return &o
+}
+
+// controllerView returns the page of c.
+func (o *Overview) controllerView(now time.Time, c Controller, q query) *document {
+	sections := append(o.withOnly(c).summary(now, q, true), c.section(now, q, false))
 	return &document{title: "Controller " + c.Name, up: q.link(Path), updated: now, query: q, sections: sections}
 }
 
@@ -102,6 +106,10 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 	}
 	if len(s.rows) == 0 && q.Get("q") != "" {
 		s.facts = append(s.facts, fmt.Sprintf("No recorded object has %q in its name.", q.Get("q")))
+		s.facts = append(s.facts, c.mayBeQueuedFacts()...)
+	}
+	if c.MoreQueued > 0 {
+		s.facts = append(s.facts, fmt.Sprintf("The queue has %d more with %q in their names.", c.MoreQueued, q.Get("q")))
 	}
 	if c.Dropped > 0 {
 		s.facts = append(s.facts, c.droppedFact())

@@ -58,11 +58,15 @@ func (o *Overview) waits(now time.Time, q query) section {
 	return s
 }
 
-// summary returns the sections at the top of a page: the problems, and any waiting objects.
+// summary returns the sections at the top of a page: the problems, any waiting objects, and the
+// leader.
 func (o *Overview) summary(now time.Time, q query, hadController bool) []section {
 	sections := []section{o.problems(now, q, hadController)}
 	if waits := o.waits(now, q); len(waits.rows) > 0 {
 		sections = append(sections, waits)
+	}
+	if o.Leader != nil {
+		sections = append(sections, section{facts: []string{"Leader: " + o.Leader.who() + "."}})
 	}
 	return sections
 }

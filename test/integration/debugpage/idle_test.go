@@ -121,7 +121,17 @@ func TestOperatorThatDoesNothing(t *testing.T) {
 
 		expect.Equal(t, "the page names another process", strings.Contains(page, "another process"), false)
 		r.await("?format=json", `"error": "read lease default/forbidden`)
+		r.await("sites", "PROBLEMS", `User "operator" cannot get resource "leases"`)
 		r.expectInBrowser("lease", "cannot acquire or renew")
+	})
+	t.Run("a kind is forbidden", func(t *testing.T) {
+		user, err := env.AddUser(envtest.User{Name: "stranger"}, nil)
+		must(t, err)
+		r := newReplica(t, user.Config(), manager.Options{})
+		must(t, r.configMaps("sites").Complete(doNothing))
+		r.start()
+
+		r.await("sites", "PROBLEMS", "cannot list or watch", `User "stranger" cannot`)
 	})
 }
 
@@ -143,7 +153,7 @@ func checkMissingCRD(t *testing.T, server *rest.Config) {
 	r.await("optional", "No problems.", "1 worker busy")
 	r.expectInBrowser("crd", `no matches for kind "Widget"`)
 
-	_, err := envtest.InstallCRDs(server, envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{{
+	install := envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{{
 		Name: "widgets.example.com",
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
 			Group: "example.com", Scope: apiextensionsv1.NamespaceScoped,
@@ -153,9 +163,13 @@ func checkMissingCRD(t *testing.T, server *rest.Config) {
 				Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{Type: "object"}},
 			}},
 		},
-	}}})
+	}}}
+	_, err := envtest.InstallCRDs(server, install)
 	must(t, err)
 	r.await("", "No problems.", "WIDGETS 0 of 1 worker busy")
+
+	must(t, envtest.UninstallCRDs(server, install))
+	r.await("widgets", "PROBLEMS", "cannot list or watch")
 }
 
 // A cable fails all new requests while it is cut.
@@ -190,7 +204,9 @@ func checkWarmStandby(t *testing.T, server *rest.Config) {
 	standby.expectInBrowser("standby", "Not started")
 
 	isCut.Store(true)
-	standby.await("", "PROBLEMS", "the network is down", "Leader: not known, but last seen was")
+	for _, path := range []string{"", "sites"} {
+		standby.await(path, "PROBLEMS", "the network is down", "Leader: not known, but last seen was")
+	}
 
 	isCut.Store(false)
 	standby.await("", "No problems.", "Leader: another process")
