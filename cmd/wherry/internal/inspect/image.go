@@ -11,13 +11,21 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
 // Patterns for the instructions of a Dockerfile.
 var (
-	// buildsGo matches go build, go install of a local package, and make after RUN, && or an
-	// assignment.
-	buildsGo = regexp.MustCompile(`\bgo (build|install \.)|(RUN|&&|=\S+)\s+make\b`)
+	// runsGoBuild matches go build, and go install of a local package.
+	runsGoBuild = regexp.MustCompile(`\bgo (build|install \.)`)
+	// runsMake matches make as a command, which may follow flags of RUN and assignments.
+	runsMake = regexp.MustCompile(`(^RUN|&&|;)\s*((--\S+|\w+=("[^"]*"|'[^']*'|\S*))\s+)*make\s`)
+	// mentionsGo matches an image, a package, a file or a variable of Go, such as golang:1.27,
+	// go-toolset, go.mod or CGO_ENABLED.
+	mentionsGo = regexp.MustCompile(`(?i:golang|\bgo(\b|[_\d]))|\b(CGO_|GO(OS|ARCH|PATH|PROXY|FLAGS))`)
+	// addsFiles matches the instructions that can bring the project's files into a stage.
+	addsFiles = regexp.MustCompile(`^(?i:COPY|ADD)\s|--mount=`)
 	// downloadsGo matches the setting that lets the go command download a newer toolchain.
 	downloadsGo = regexp.MustCompile(`(?m)^ENV .*\bGOTOOLCHAIN=auto\b`)
 	// readsModules and skipsVendor match the commands and flags that ignore the vendor directory.
@@ -44,20 +52,20 @@ func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	var edits []string
 	firstGoPlace, vendorCopied := "", false
 	for place, instruction := range ownInstructions(name, text) {
-		modCommand, builds := readsModules.FindString(instruction), buildsGo.MatchString(instruction)
-		if firstGoPlace == "" && (modCommand != "" || builds) {
+		modCommand := readsModules.FindString(instruction.text)
+		if firstGoPlace == "" && (modCommand != "" || instruction.buildsGo) {
 			firstGoPlace = place
 		}
 
 		if modCommand != "" {
 			edits = append(edits, place+": remove `"+modCommand+"`, which needs the Wherry checkout")
 		}
-		if flag := skipsVendor.FindString(instruction); flag != "" {
+		if flag := skipsVendor.FindString(instruction.text); flag != "" {
 			edits = append(edits, place+": remove `"+flag+"`, which ignores vendor")
 		}
 
-		vendorCopied = vendorCopied || copiesVendor.MatchString(instruction)
-		if builds && !vendorCopied {
+		vendorCopied = vendorCopied || copiesVendor.MatchString(instruction.text)
+		if instruction.buildsGo && !vendorCopied {
 			edits = append(edits, place+": add `COPY vendor/ vendor/` above this line")
 			vendorCopied = true // one COPY also serves later builds
 		}
@@ -84,11 +92,13 @@ func (in *Inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	}
 }
 
-// A buildStage tracks the working directory in one stage of a Dockerfile, in order to tell which Go
-// module an instruction operates on.
+// A buildStage tracks one stage of a Dockerfile, in order to tell which Go module an instruction
+// operates on, if any.
 type buildStage struct {
 	workDir     string
 	otherModule string // the directory in which go mod init has run, or ""
+	hasFiles    bool   // something has been copied or mounted
+	hasGo       bool   // its image or an instruction has mentioned Go
 }
 
 // directoryAfter returns the working directory after the WORKDIR instruction or cd commands in
@@ -117,24 +127,35 @@ func (s buildStage) runsInOtherModule(instruction string) bool {
 	return strings.HasPrefix(s.directoryAfter(beforeGoCommand)+"/", prefix)
 }
 
+// An ownInstruction is an instruction that may operate on the project's module.
+type ownInstruction struct {
+	text     string
+	buildsGo bool
+}
+
 // ownInstructions is like instructions, but skips those that operate on a module other than the
 // project's. For example, a Dockerfile may run go mod init in a scratch directory to build a tool,
 // and the go commands there need no change.
 //
-// An instruction is skipped if it runs in or below the directory in which go mod init ran. This
-// applies to the rest of the stage and to any stages based on it, until a go.mod is copied in.
-func ownInstructions(name string, text []byte) iter.Seq2[string, string] {
-	return func(yield func(place, instruction string) bool) {
-		stage := &buildStage{}
+// An instruction is skipped if its stage has no files yet, or if it runs in or below the directory
+// in which go mod init ran. The latter applies to the rest of the stage and to any stages based on
+// it, until a go.mod is copied in.
+func ownInstructions(name string, text []byte) iter.Seq2[string, ownInstruction] {
+	return func(yield func(string, ownInstruction) bool) {
+		preamble := &buildStage{}
+		stage := preamble
 		stages := map[string]*buildStage{} // by name, in lowercase
 		for place, instruction := range instructions(name, text) {
 			if m := startsStage.FindStringSubmatch(strings.ToLower(instruction)); m != nil {
-				stage = &buildStage{}
+				// An image in a variable is taken for Go's if the lines above the first FROM mention Go.
+				stage = &buildStage{hasGo: preamble.hasGo && strings.HasPrefix(m[1], "$")}
 				if base := stages[m[1]]; base != nil {
 					*stage = *base
 				}
 				stages[m[2]] = stage
 			}
+			stage.hasFiles = stage.hasFiles || addsFiles.MatchString(instruction)
+			stage.hasGo = stage.hasGo || mentionsGo.MatchString(instruction)
 			if strings.HasPrefix(strings.ToUpper(instruction), "WORKDIR") {
 				stage.workDir = stage.directoryAfter(instruction)
 			}
@@ -149,18 +170,32 @@ func ownInstructions(name string, text []byte) iter.Seq2[string, string] {
 				instruction = m[1]
 				stage.otherModule = stage.directoryAfter(instruction)
 			}
-			if !yield(place, instruction) {
+			buildsGo := runsGoBuild.MatchString(instruction) || stage.hasGo && runsMake.MatchString(instruction)
+			if stage.hasFiles && !yield(place, ownInstruction{text: instruction, buildsGo: buildsGo}) {
 				return
 			}
 		}
 	}
 }
 
+// isOfUnrelatedModule reports whether a Dockerfile lies in a nested module that uses neither
+// controller-runtime, Wherry nor the project. A migration changes nothing for such a module.
+func isOfUnrelatedModule(files fs.FS, name string) bool {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if mod, err := fs.ReadFile(files, dir+"/go.mod"); err == nil {
+			// A module that imports the project's own finds it through a relative path.
+			isRelated := func(text string) bool { return strings.Contains(string(mod), text) }
+			return !slices.ContainsFunc([]string{origin.ControllerRuntime, origin.Root, "=> .."}, isRelated)
+		}
+	}
+	return false
+}
+
 // buildsOnlyOtherModules reports whether a Dockerfile runs go mod init, and shows no sign of
 // building the project's module too.
 func buildsOnlyOtherModules(name string, text []byte) bool {
 	for _, instruction := range ownInstructions(name, text) {
-		if buildsGo.MatchString(instruction) || readsModules.MatchString(instruction) || copiesGoMod.MatchString(instruction) {
+		if instruction.buildsGo || readsModules.MatchString(instruction.text) || copiesGoMod.MatchString(instruction.text) {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@
 package inspect
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestEditsForAnImage(t *testing.T) {
 		want               []string // the start of each finding
 	}{
 		"COPY with a flag":  {dockerfile: "COPY --chown=1:1 ./ /src\nRUN go build"},
-		"COPY in JSON form": {dockerfile: "COPY [\"vendor/\", \"vendor/\"]\nRUN make"},
+		"COPY in JSON form": {dockerfile: "FROM golang\nCOPY [\"vendor/\", \"vendor/\"]\nRUN make"},
 		"bind mount":        {dockerfile: "RUN --mount=type=bind,target=. go build"},
 		"one COPY for two builds, above a continued line": {
 			dockerfile: "COPY ./cmd cmd\nRUN true && \\\r\n  go build\nRUN go build",
@@ -121,5 +122,69 @@ func TestAnotherModuleInAnImage(t *testing.T) {
 				t.Errorf("findings = %q, want them to begin with %q", got, tc.want)
 			}
 		})
+	}
+}
+
+// Only an instruction that can compile the project's module needs its vendor directory.
+func TestWhichInstructionBuildsTheProject(t *testing.T) {
+	t.Setenv("KUBEBUILDER_ASSETS", "")
+	const copyAndMake = "COPY src src\nRUN make\n"
+	tests := map[string]struct {
+		dockerfile string
+		wantLine   int // of the first build, or 0 if there is none
+	}{
+		"make in a Python image":        {dockerfile: "FROM python:3.14\nENV GOOGLE_CLOUD=1\n" + copyAndMake},
+		"make in a variable image":      {dockerfile: "ARG BASE=python\nFROM $BASE\n" + copyAndMake},
+		"make as a package":             {dockerfile: "FROM golang\nCOPY src src\nRUN apk add gcc=15 make git\n"},
+		"a script that is named make-":  {dockerfile: "FROM golang\nCOPY src src\nRUN make-certs.sh\n"},
+		"make in a clone":               {dockerfile: "FROM golang\nRUN git clone $URL tool && cd tool && make\n"},
+		"go build in a clone":           {dockerfile: "FROM golang\nRUN git clone $URL .\nRUN go mod download && go build\n"},
+		"make in a stage after Go's":    {dockerfile: "FROM golang\nFROM gcc\n" + copyAndMake},
+		"make in a stage before Go's":   {dockerfile: "FROM gcc\n" + copyAndMake + "FROM golang\n" + copyAndMake, wantLine: 6},
+		"make in a stage based on Go's": {dockerfile: "FROM golang AS base\nFROM base\n" + copyAndMake, wantLine: 4},
+		"Go's image in a variable":      {dockerfile: "ARG BASE=golang:1.27\nFROM ${BASE}\n" + copyAndMake, wantLine: 4},
+		"another image with Go":         {dockerfile: "FROM ubi9/go-toolset\n" + copyAndMake, wantLine: 3},
+		"Go as a package":               {dockerfile: "FROM alpine\nRUN apk add go\n" + copyAndMake, wantLine: 4},
+		"only go.mod reveals Go":        {dockerfile: "FROM builder\nCOPY go.mod .\n" + copyAndMake, wantLine: 4},
+		"make after a mount and flags": {
+			dockerfile: "FROM golang\nCOPY src src\nRUN --mount=type=cache,target=/root LDFLAGS=\"-s -w\" make build\n", wantLine: 3,
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			project := files{"Dockerfile": tc.dockerfile, "vendor/modules.txt": ""}
+
+			got := inspectFiles(t, project, forCheckout).Findings
+
+			var want []string
+			if tc.wantLine > 0 {
+				want = []string{fmt.Sprintf("Dockerfile:%d: add `COPY vendor/ vendor/` above this line", tc.wantLine)}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("findings = %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// A migration does not affect the image of a nested module that has nothing to do with the operator.
+func TestImageOfANestedModule(t *testing.T) {
+	t.Setenv("KUBEBUILDER_ASSETS", "")
+	for goMod, wantAdvice := range map[string]bool{
+		"require example.com/lib v1.0.0":                 false,
+		"require sigs.k8s.io/controller-runtime v0.25.3": true,
+		"replace example.com/operator => ../":            true,
+	} {
+		project := files{
+			"sidecar/go.mod":           "module example.com/sidecar\n" + goMod,
+			"sidecar/build/Dockerfile": "FROM golang:1.25\nCOPY . .\nRUN go mod download\n",
+		}
+
+		code := inspectFiles(t, project, forCheckout)
+
+		got := slices.Concat(code.Findings, code.OldToolchains(&modfile.File{Go: &modfile.Go{Version: "1.27.0"}}))
+		if hasAdvice := len(got) > 0; hasAdvice != wantAdvice {
+			t.Errorf("with %q in go.mod, findings = %q, want some: %t", goMod, got, wantAdvice)
+		}
 	}
 }

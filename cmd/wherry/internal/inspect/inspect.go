@@ -80,7 +80,7 @@ func Project(dir string, fromCheckout bool) (*Inspection, error) {
 					"hard-code the version here, or remove what needs it, such as setup-envtest")
 			in.reportFirstMatch(name, text, setsAssets.MatchString, "KUBEBUILDER_ASSETS: "+stockServer)
 			in.addToolchains(name, text)
-		case strings.Contains(d.Name(), "Dockerfile") || strings.Contains(d.Name(), "Containerfile"):
+		case isDockerfile(d.Name()) && !isOfUnrelatedModule(files, name):
 			text, err = fs.ReadFile(files, name)
 			// The Go version of the image does not matter if it may download a newer one, or if it
 			// never sees the project's go.mod.
@@ -135,6 +135,10 @@ func isForeignDir(files fs.FS, dir string) bool {
 	isIgnoredByGo := name[0] == '_' || name == "testdata"
 	isToolOutput := slices.Contains([]string{"vendor", "bin", "node_modules"}, name)
 	return isHidden || isIgnoredByGo || isToolOutput || modfile.ModulePath(mod) == origin.Root
+}
+
+func isDockerfile(baseName string) bool {
+	return strings.Contains(baseName, "Dockerfile") || strings.Contains(baseName, "Containerfile")
 }
 
 // scriptLines yields the place and text of each line of a file, skipping # comments.

@@ -24,7 +24,7 @@ func TestInspect(t *testing.T) {
 		"Makefile": "test:\n" +
 			"\tKUBEBUILDER_ASSETS=x go test ./...\n" +
 			"ENVTEST_VERSION ?= $(shell go list -m sigs.k8s.io/controller-runtime)\n",
-		"Dockerfile": "FROM golang\n# go build\nRUN go mod download\n",
+		"Dockerfile": "FROM golang\n# go build\nCOPY go.* .\nRUN go mod download\n",
 		"main.go": `package main
 import (
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -52,8 +52,8 @@ func main() {
 
 	want := []string{
 		"KUBEBUILDER_ASSETS is set",
-		"Dockerfile:3: the container",
-		"Dockerfile:3: remove",
+		"Dockerfile:4: the container",
+		"Dockerfile:4: remove",
 		"Makefile:3: the controller-runtime version",
 		"Makefile:2: KUBEBUILDER_ASSETS",
 		"main.go:10: assigning to log.Log",
@@ -151,18 +151,18 @@ func TestFindingsAroundTheCode(t *testing.T) {
 
 		// Container builds, which cannot see the checkout.
 		"make is installed and then run": {
-			project: files{"Dockerfile": "FROM golang\nRUN apk add make git\nRUN CGO_ENABLED=0 make manager"},
-			want:    "Dockerfile:3: the container",
+			project: files{"Dockerfile": "FROM golang\nCOPY . .\nRUN apk add make git\nRUN CGO_ENABLED=0 make manager"},
+			want:    "Dockerfile:4: the container",
 		},
 		"go install": {
-			project: files{"Containerfile": "FROM golang\nRUN go install ./cmd"},
-			want:    "Containerfile:2: the container",
+			project: files{"Containerfile": "FROM golang\nCOPY . .\nRUN go install ./cmd"},
+			want:    "Containerfile:3: the container",
 		},
 		"make after cd": {
-			project: files{"manager.Dockerfile": "FROM golang\nRUN cd /src && make"},
-			want:    "manager.Dockerfile:2: the container",
+			project: files{"manager.Dockerfile": "FROM golang\nCOPY . /src\nRUN cd /src && make"},
+			want:    "manager.Dockerfile:3: the container",
 		},
-		"cargo is harmless": {project: files{"Dockerfile": "FROM rust\nRUN cargo build"}},
+		"cargo is harmless": {project: files{"Dockerfile": "FROM rust\nCOPY . .\nRUN cargo build"}},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
