@@ -121,7 +121,7 @@ func upgradeModules(ctx context.Context, out io.Writer, query string) error {
 	if err != nil && query == "" {
 		return err
 	}
-	err = rescaffold.CheckRelease(o, ".")
+	err = rescaffold.CheckRelease(".")
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 	if err != nil {
 		return err
 	}
-	err = rescaffold.CheckRelease(o, ".")
+	err = rescaffold.CheckRelease(".")
 	if err != nil {
 		return err
 	}
