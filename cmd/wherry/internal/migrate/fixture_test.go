@@ -281,18 +281,3 @@ func mustUndo(t *testing.T, dir string) string {
 	wantCompiles(t, dir)
 	return output.String()
 }
-
-// migrateLikeFirstRelease does what "make migrate" of Wherry's first release did before go mod tidy.
-// It writes backups and replace directives, but no record of the changes.
-func migrateLikeFirstRelease(t *testing.T, checkout, dir string) {
-	t.Helper()
-	original := readFiles(t, dir)
-	writeFiles(t, dir, files{
-		"go.mod.orig": original["go.mod"],
-		"go.sum.orig": original["go.sum"],
-		"go.mod": original["go.mod"] +
-			"\nreplace " + origin.ControllerRuntime + " => " + checkout + "/compat\n" +
-			"\nreplace " + origin.Root + " => " + checkout + "\n" +
-			"\nreplace " + origin.Test + " => " + checkout + "/test\n",
-	})
-}

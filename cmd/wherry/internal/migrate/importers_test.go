@@ -73,7 +73,7 @@ func migrateWithoutRaising(t *testing.T, to origin.Origin, dir string) {
 	runGo(t, dir, "mod edit -require "+origin.ControllerRuntime+"@"+oldRuntime)
 
 	j := journal{&project{dir: dir}}
-	r, err := j.read(t.Context())
+	r, err := j.read()
 	must(t, err)
 	delete(r.Changes, "require "+origin.ControllerRuntime)
 	r.Fingerprint = j.fingerprint()
@@ -90,10 +90,6 @@ func TestImporterCompiles(t *testing.T) {
 			mustMigrate(t, latestRelease, dir)
 			output := mustMigrate(t, latestRelease, dir)
 			wantContains(t, output, "instead of controller-runtime "+oldRuntime)
-		},
-		"with a lost record": func(t *testing.T, dir string) {
-			mustMigrate(t, clone, dir)
-			must(t, os.Remove(filepath.Join(dir, recordFile)))
 		},
 		"migrate after 0.9.0": func(t *testing.T, dir string) {
 			migrateWithoutRaising(t, clone, dir)

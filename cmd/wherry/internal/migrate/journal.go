@@ -5,11 +5,11 @@ package migrate
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 )
 
 const (
@@ -33,19 +33,7 @@ func (j journal) fingerprint() string {
 }
 
 // migrated reports whether the project has a migration that can be undone.
-func (j journal) migrated() bool {
-	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+backupSuffix)))
-}
-
-// hasOnlyCopies reports whether the project has backups from a migration. It is meant for a project
-// with no record file, which is how the first version of make migrate left projects.
-//
-// Merge tools also create files named go.mod.orig. A real backup can be told from those because it
-// does not use Wherry yet.
-func (j journal) hasOnlyCopies() bool {
-	backup, err := readMod(j.path("go.mod" + backupSuffix))
-	return err == nil && j.migrated() && !needsWherry(backup)
-}
+func (j journal) migrated() bool { return usesWherry(j.mod) && exists(j.path(recordFile)) }
 
 // checkBackupPaths returns an error if writing the backups would overwrite unrelated files, such as
 // the .orig files of a merge tool.
@@ -67,9 +55,9 @@ func (j journal) checkBackupPaths() error {
 
 // begin returns the record that this run of the migration will extend. On the first run, it makes
 // the backups and returns a record with no changes.
-func (j journal) begin(ctx context.Context) (*record, error) {
+func (j journal) begin() (*record, error) {
 	if j.migrated() {
-		return j.read(ctx)
+		return j.read()
 	}
 
 	// Copy go.mod last, so that its backup exists only once both copies are complete.
@@ -86,19 +74,17 @@ func (j journal) begin(ctx context.Context) (*record, error) {
 	}, nil
 }
 
-// read loads the record, or derives it from the backup of go.mod if the record file is missing.
-func (j journal) read(ctx context.Context) (*record, error) {
-	text, err := content(j.path(recordFile))
+// read loads the record.
+func (j journal) read() (*record, error) {
+	text, err := os.ReadFile(j.path(recordFile))
 	if err != nil {
 		return nil, err
-	}
-	if text == nil {
-		return j.derive(ctx)
 	}
 
 	var r record
 	if err := json.Unmarshal(text, &r); err != nil || len(r.Changes) == 0 {
-		return nil, fmt.Errorf("%s is corrupt: remove it; go.mod%s is enough to revert the migration", j.path(recordFile), backupSuffix)
+		return nil, fmt.Errorf("%s is corrupt: restore it, or remove it; without it, the migration can only be reverted by hand",
+			j.path(recordFile))
 	}
 	return &r, nil
 }

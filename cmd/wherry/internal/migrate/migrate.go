@@ -101,7 +101,7 @@ const (
 
 // useRecorded is like use, but also records the changes to go.mod so that Undo can revert them.
 func (p *project) useRecorded(ctx context.Context, target origin.Origin, policy tidyPolicy) (err error) {
-	p.recorder, err = newRecorder(ctx, p)
+	p.recorder, err = newRecorder(p)
 	if err != nil {
 		return err
 	}

@@ -11,14 +11,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"regexp"
 
 	"github.com/rogpeppe/go-internal/diff"
 	"golang.org/x/mod/modfile"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
@@ -87,30 +86,13 @@ func (p *project) printOverwrittenEdits() {
 		p.path("go.mod"), diff.Diff("before", known, "after", p.knownModText))
 }
 
-// bareReplacePath matches an invalid replace directive that readMod repairs. The first version of
-// make migrate wrote it when the checkout of Wherry was inside the project: the directory lacks the
-// leading "./", so go.mod does not parse.
-//
-// Group 1 ends with the arrow. Groups 2 and 3 are the opening quote and the rest of a quoted path,
-// group 4 is an unquoted path, and group 5 is an optional carriage return.
-var bareReplacePath = regexp.MustCompile(`(?m)((?:sigs\.k8s\.io/controller-runtime|` + regexp.QuoteMeta(origin.Root) +
-	`(?:/test)?) => )(?:(")([^"]+")|(\S+))(\r?)$`)
-
-// readMod parses a go.mod file. If that fails, it tries again with "./" inserted into the
-// directives that bareReplacePath matches. It does not change the file.
+// readMod parses a go.mod file.
 func readMod(name string) (*modfile.File, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
-
-	mod, err := modfile.Parse(name, text, nil)
-	if err != nil {
-		if repaired, err := modfile.Parse(name, bareReplacePath.ReplaceAll(text, []byte("$1$2./$3$4$5")), nil); err == nil {
-			return repaired, nil
-		}
-	}
-	return mod, err
+	return modfile.Parse(name, text, nil)
 }
 
 func writeMod(name string, mod *modfile.File) error {
@@ -177,13 +159,18 @@ func (p *project) update(ctx context.Context, args ...string) error {
 	return p.loadMod()
 }
 
-// goInWorkspace runs the go command as the user does: in the workspace, if there is one.
-func (p *project) goInWorkspace(ctx context.Context, args ...string) error {
+// goCommand returns a go command that runs as the user's does: in the workspace, if there is one.
+func (p *project) goCommand(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := tool.Command(ctx, p.dir, "go", args...)
 	if p.workspace != nil {
 		cmd.Env = append(cmd.Env, "GOWORK="+p.workspace.name)
 	}
-	_, err := tool.Output(cmd)
+	return cmd
+}
+
+// goInWorkspace runs a goCommand.
+func (p *project) goInWorkspace(ctx context.Context, args ...string) error {
+	_, err := tool.Output(p.goCommand(ctx, args...))
 	return err
 }
 

@@ -4,7 +4,6 @@
 package migrate
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -88,43 +87,6 @@ func TestRevertOfOneLine(t *testing.T) {
 			if want := strings.ReplaceAll(tc.want, "KEY", tc.key); got != want {
 				t.Errorf("go.mod = %q, want %q", got, want)
 			}
-		})
-	}
-}
-
-// A lost record is derived with go mod tidy. If that fails, the user must check the versions, unless
-// go.mod is otherwise unchanged, so that the backups can be restored.
-func TestDerivedRecordWithoutTidy(t *testing.T) {
-	setUpProxy(t)
-	wherry := newCheckout(t, t.TempDir())
-	tests := map[string]struct {
-		wasTidied       bool
-		wantWarnings    int
-		wantFingerprint bool
-	}{
-		"the migration raised versions":     {wasTidied: true, wantWarnings: 1},
-		"the migration only added its pins": {wantFingerprint: true},
-	}
-	for name, tc := range tests {
-		t.Run(name, func(t *testing.T) {
-			dir := newOperator(t, t.TempDir())
-			migrateLikeFirstRelease(t, wherry.Checkout, dir)
-			if tc.wasTidied {
-				runGo(t, dir, "mod tidy")
-			}
-			writeFiles(t, dir, fileImporting("example.com/nowhere")) // makes go mod tidy fail
-			before := readFiles(t, dir)
-			p, err := open(t.Context(), io.Discard, dir)
-			must(t, err)
-
-			r, err := journal{p}.read(t.Context())
-
-			must(t, err)
-			wantCount(t, strings.Join(p.todo, "\n"), "go.mod: check its versions.", tc.wantWarnings)
-			if got := r.Fingerprint != ""; got != tc.wantFingerprint {
-				t.Errorf("the record has a fingerprint: %t, want %t", got, tc.wantFingerprint)
-			}
-			wantUnchanged(t, dir, before)
 		})
 	}
 }

@@ -3,10 +3,7 @@
 
 package migrate
 
-import (
-	"context"
-	"maps"
-)
+import "maps"
 
 // A recorder tracks what one command changes in go.mod, and saves those changes in the project's
 // record file so that Undo can revert them later.
@@ -22,9 +19,9 @@ type recorder struct {
 
 // newRecorder starts recording the changes to p. In a project that is not migrated yet, it also
 // makes the backups.
-func newRecorder(ctx context.Context, p *project) (*recorder, error) {
+func newRecorder(p *project) (*recorder, error) {
 	j := journal{p}
-	r, err := j.begin(ctx)
+	r, err := j.begin()
 	if err != nil {
 		return nil, err
 	}

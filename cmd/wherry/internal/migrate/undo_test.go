@@ -5,13 +5,12 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"golang.org/x/mod/modfile"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
@@ -20,21 +19,10 @@ import (
 func TestUndoKeepsEdits(t *testing.T) {
 	setUpProxy(t)
 	wherry := newCheckout(t, t.TempDir())
-	tests := map[string]struct{ byFirstRelease, migrateAgain bool }{
-		"migrated once":                  {},
-		"migrated again after the edits": {migrateAgain: true},
-		"by the first release":           {byFirstRelease: true},
-		"by the first release and again": {byFirstRelease: true, migrateAgain: true},
-	}
-	for name, tc := range tests {
+	for name, migrateAgain := range map[string]bool{"migrated once": false, "migrated again after the edits": true} {
 		t.Run(name, func(t *testing.T) {
 			dir := newOperator(t, t.TempDir())
-			if tc.byFirstRelease {
-				migrateLikeFirstRelease(t, wherry.Checkout, dir)
-				runGo(t, dir, "mod tidy")
-			} else {
-				mustMigrate(t, wherry, dir)
-			}
+			mustMigrate(t, wherry, dir)
 
 			// The user adds requirements, comments and other directives.
 			writeFiles(t, dir, fileImporting("example.com/mine"))
@@ -42,7 +30,7 @@ func TestUndoKeepsEdits(t *testing.T) {
 			edited := strings.Replace(readGoMod(t, dir), "/compat\n", "/compat // on trial\n", 1)
 			edited += "\n// my note\nexclude example.com/old v0.9.0\nreplace example.com/x => ../x\n"
 			writeFiles(t, dir, files{"go.mod": edited})
-			if tc.migrateAgain {
+			if migrateAgain {
 				mustMigrate(t, wherry, dir)
 			}
 
@@ -87,24 +75,28 @@ func TestUndoToAnOlderAPI(t *testing.T) {
 	}
 }
 
-// Undo reverts a migration by the first release, even one that left go.mod invalid because the
-// checkout's path lacked "./".
-func TestUndoOfFirstMigrate(t *testing.T) {
+// Without its record, a migration cannot be undone, and no command may overwrite the backups that
+// are left. The project can still be upgraded.
+func TestLostRecord(t *testing.T) {
 	setUpProxy(t)
-	for _, checkoutPath := range []string{"./third_party/wherry", "third_party/wherry"} {
-		dir := newOperator(t, t.TempDir())
-		runGo(t, dir, "mod vendor")
-		newCheckout(t, filepath.Join(dir, checkoutPath))
-		before := readFiles(t, dir)
-		migrateLikeFirstRelease(t, checkoutPath, dir)
-		if modfile.IsDirectoryPath(checkoutPath) { // go.mod is valid
-			runGo(t, dir, "mod tidy")
-			runGo(t, dir, "mod vendor")
-		}
+	dir, clone := newOperator(t, t.TempDir()), newClone(t, "clone")
+	original := readGoMod(t, dir)
+	mustMigrate(t, newClone(t, "former"), dir)
+	must(t, os.Remove(filepath.Join(dir, recordFile)))
+	before := readFiles(t, dir)
 
-		mustUndo(t, dir)
+	undoErr := Undo(t.Context(), io.Discard, dir)
+	migrateErr := Run(t.Context(), io.Discard, clone, dir)
 
-		wantUnchanged(t, dir, before)
+	wantContains(t, fmt.Sprint(undoErr), "restore go.mod.undo, or remove the lines that mention Wherry")
+	wantContains(t, fmt.Sprint(migrateErr), "go.mod.orig already exists")
+	wantUnchanged(t, dir, before)
+
+	mustUpgrade(t, clone, dir, noVersion)
+
+	wantBuiltFrom(t, dir, "clone", origin.Root, origin.ControllerRuntime)
+	if backup := readFiles(t, dir)["go.mod.orig"]; backup != original {
+		t.Errorf("go.mod.orig after an upgrade:\n%s\nwant:\n%s", backup, original)
 	}
 }
 

@@ -194,10 +194,6 @@ func TestUndoLeavesNoCommentAboutTheClone(t *testing.T) {
 			asEarlierRelease(t, clone, func() { mustMigrate(t, clone, dir) })
 			mustUpgrade(t, clone, dir, noVersion)
 		},
-		"record lost": func(t *testing.T, dir string) {
-			mustMigrate(t, clone, dir)
-			must(t, os.Remove(filepath.Join(dir, recordFile)))
-		},
 	} {
 		// After an edit, Undo reverts go.mod line by line instead of restoring the backup.
 		for edited, note := range map[string]string{"unedited": "", "edited": "// My operator.\n"} {

@@ -207,7 +207,7 @@ func (p *project) moveExactly(ctx context.Context, target origin.Origin) (err er
 // move switches a module that already uses Wherry to target.
 func (p *project) move(ctx context.Context, target origin.Origin, policy tidyPolicy) error {
 	// In a migrated project, record the changes so that Undo does not mistake them for the user's.
-	if exists(p.path(recordFile)) || (journal{p}).hasOnlyCopies() {
+	if exists(p.path(recordFile)) {
 		return p.useRecorded(ctx, target, policy)
 	}
 	return p.use(ctx, target, policy)

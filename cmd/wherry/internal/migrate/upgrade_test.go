@@ -271,56 +271,37 @@ func TestUpgradeOfWorkspace(t *testing.T) {
 	wantBuiltFrom(t, other, "clone")
 }
 
-// The user has to update the vendor directory of another module in the workspace. The reminder must
-// also appear if the upgrade first has to reconstruct the record of a migration.
+// The user has to update the vendor directory of another module in the workspace.
 func TestUpgradeRemindsOfAnotherModulesVendor(t *testing.T) {
 	setUpProxy(t)
 	former, clone := newClone(t, "former"), newClone(t, "clone")
-	for name, hasRecord := range map[string]bool{"with go.mod.undo": true, "without go.mod.undo": false} {
-		t.Run(name, func(t *testing.T) {
-			root := t.TempDir()
-			operator := newOperator(t, filepath.Join(root, "operator"))
-			if hasRecord {
-				mustMigrate(t, former, operator)
-			} else {
-				migrateLikeFirstRelease(t, former.Checkout, operator)
-				runGo(t, operator, "mod tidy")
-			}
-			other := newLegacyProject(t, filepath.Join(root, "other"), former)
-			runGo(t, other, "mod vendor")
-			runGo(t, root, "work init operator other")
+	root := t.TempDir()
+	operator := newOperator(t, filepath.Join(root, "operator"))
+	mustMigrate(t, former, operator)
+	other := newLegacyProject(t, filepath.Join(root, "other"), former)
+	runGo(t, other, "mod vendor")
+	runGo(t, root, "work init operator other")
 
-			output := mustUpgrade(t, clone, operator, noVersion)
+	output := mustUpgrade(t, clone, operator, noVersion)
 
-			wantCount(t, output, "run `GOWORK=off go -C "+other+" mod vendor`", 1)
-		})
-	}
+	wantCount(t, output, "run `GOWORK=off go -C "+other+" mod vendor`", 1)
 }
 
 // A migration can still be undone after upgrades to a release, a clone and a commit.
 func TestUndoAfterUpgrade(t *testing.T) {
 	setUpProxyWithWherry(t)
 	former, clone := newClone(t, "former"), newClone(t, "clone")
-	for name, byFirstRelease := range map[string]bool{"this release": false, "the first release": true} {
-		t.Run("migrated by "+name, func(t *testing.T) {
-			dir := newOperator(t, t.TempDir())
-			before := readFiles(t, dir)
-			if byFirstRelease {
-				migrateLikeFirstRelease(t, former.Checkout, dir)
-				runGo(t, dir, "mod tidy")
-			} else {
-				mustMigrate(t, former, dir)
-			}
+	dir := newOperator(t, t.TempDir())
+	before := readFiles(t, dir)
+	mustMigrate(t, former, dir)
 
-			mustUpgrade(t, clone, dir, "v0.2.0")
-			wantBuiltFrom(t, dir, "v0.2.0", origin.Root, origin.ControllerRuntime)
-			mustUpgrade(t, clone, dir, noVersion)
-			wantBuiltFrom(t, dir, "clone", origin.Root, origin.ControllerRuntime)
-			mustUpgrade(t, clone, dir, "main")
-			wantBuiltFrom(t, dir, headOfMain.Version, origin.Root, origin.ControllerRuntime)
+	mustUpgrade(t, clone, dir, "v0.2.0")
+	wantBuiltFrom(t, dir, "v0.2.0", origin.Root, origin.ControllerRuntime)
+	mustUpgrade(t, clone, dir, noVersion)
+	wantBuiltFrom(t, dir, "clone", origin.Root, origin.ControllerRuntime)
+	mustUpgrade(t, clone, dir, "main")
+	wantBuiltFrom(t, dir, headOfMain.Version, origin.Root, origin.ControllerRuntime)
 
-			mustUndo(t, dir)
-			wantUnchanged(t, dir, before)
-		})
-	}
+	mustUndo(t, dir)
+	wantUnchanged(t, dir, before)
 }
