@@ -283,7 +283,8 @@ func TestStalledDatabaseIsStillUpdated(t *testing.T) {
 
 		f.edit(func(spec *ThingSpec) { spec.Size = 20 })
 		f.refuse("/modify", http.StatusBadGateway, "an outage")
-		expect.Contains(f, "message", f.reconcile("StorageFull"), "needs more space; the provider answered 502")
+		expect.Contains(f, "message", f.reconcile("StorageFull"), "needs more space; ")
+		expect.Contains(f, "error", f.err.Error(), "the provider answered 502")
 
 		f.intercept = nil
 		f.changeSlowly("POST /modify")

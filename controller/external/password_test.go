@@ -408,3 +408,41 @@ func TestFailedLoginHoldsNoUpdateBack(t *testing.T) {
 		expect.Equal(f, "password", server.roles["1"].Password, "changed")
 	})
 }
+
+// editsBeforeDeletion changes a Secret just before the first request to delete it.
+type editsBeforeDeletion struct {
+	client.Client
+	edit func(*corev1.Secret)
+}
+
+func (c *editsBeforeDeletion) Delete(ctx context.Context, obj client.Object, options ...client.DeleteOption) error {
+	if secret, isSecret := obj.DeepCopyObject().(*corev1.Secret); isSecret && c.edit != nil {
+		c.edit(secret)
+		c.edit = nil
+		if err := c.Update(ctx, secret); err != nil {
+			return err
+		}
+	}
+	return c.Client.Delete(ctx, obj, options...)
+}
+
+func TestPasswordsSecretIsJudgedAgainAfterALateEdit(t *testing.T) {
+	for name, tc := range map[string]struct {
+		edit     func(*corev1.Secret)
+		wantKeys int
+	}{
+		"a new key":   {func(secret *corev1.Secret) { secret.Data["certificate"] = []byte("theirs") }, 2},
+		"a new label": {func(secret *corev1.Secret) { secret.Labels["team"] = "shop" }, 0},
+	} {
+		withBroker(t, nil, func(f *fixture, b *broker) {
+			f.client = &editsBeforeDeletion{f.client, tc.edit}
+			start(f, b.reconciler())
+			f.reconcile("Reconciled")
+
+			f.deleteThing()
+			f.step()
+			f.reconcile("Gone")
+			expect.Equal(f, name+": keys in the Secret", len(f.secret("one-password").Data), tc.wantKeys)
+		})
+	}
+}

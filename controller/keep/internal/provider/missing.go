@@ -37,10 +37,15 @@ func (e External[T]) errNotVisibleYet(record resourceRecord) error {
 		return outcome.Polling(providerPoll, names.ReasonCreating, "the provider has shown the resource, but no longer does; "+
 			"a lookup can miss a resource that is this new, so it counts as gone only at %s", e.endOfWaitText(condition))
 	}
-	if cause := condition.Message; cause != "" { // the create call has failed
-		return fmt.Errorf("%w; %s", errCreating, cause)
+	if condition.Reason == creation.ReasonAccepted { // it is never repeated
+		return errCreating
 	}
-	return errCreating
+
+	err := errCreating
+	if cause := condition.Message; cause != "" { // the create call has failed
+		err = fmt.Errorf("%w; %s", err, cause)
+	}
+	return fmt.Errorf("%w; it counts as failed only at %s", err, e.endOfWaitText(condition))
 }
 
 // errRejected repeats the error of a creation that a person must correct, until it may be sent again.
