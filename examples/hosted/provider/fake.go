@@ -62,8 +62,8 @@ func (f *Fake) Resize(gigabytes int) {
 	}
 }
 
-// ServeHTTP serves the provider's API: GET on /account, GET and POST on /databases, and PUT and
-// DELETE on /databases/ID.
+// ServeHTTP serves the provider's API: GET on /account, GET and POST on /databases, and GET, PUT
+// and DELETE on /databases/ID.
 func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Header.Get("Authorization") != "Bearer "+FakeToken {
 		http.Error(w, "the token is wrong", http.StatusUnauthorized)
@@ -92,8 +92,8 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	id := strings.TrimPrefix(req.URL.Path, "/databases/")
 	at := slices.IndexFunc(f.databases, func(db Database) bool { return db.ID == id })
 	switch {
-	case req.Method == http.MethodGet:
-		found := f.findAndAdvance(req.URL.Query().Get("key"))
+	case req.Method == http.MethodGet && req.URL.Path == "/databases":
+		found := f.findAndAdvance(func(db Database) bool { return db.Key == req.URL.Query().Get("key") })
 		_ = json.NewEncoder(w).Encode(found) // it fails only if the client is gone
 	case req.Method == http.MethodPost:
 		f.created++
@@ -104,6 +104,9 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		w.WriteHeader(http.StatusAccepted)
 	case at < 0:
 		http.Error(w, "there is no such database", http.StatusNotFound)
+	case req.Method == http.MethodGet:
+		found := f.findAndAdvance(func(db Database) bool { return db.ID == id })
+		_ = json.NewEncoder(w).Encode(found[0]) // it fails only if the client is gone
 	case req.Method == http.MethodPut:
 		db := &f.databases[at]
 		db.Gigabytes, db.Cluster, db.State = sent.Gigabytes, sent.Cluster, "modifying"
@@ -115,11 +118,11 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// findAndAdvance returns the databases with the given key, without their passwords. It then
+// findAndAdvance returns the databases that match, without their passwords. It then
 // completes their pending changes for the next lookup. The caller must hold f.mu.
-func (f *Fake) findAndAdvance(key string) (found []Database) {
+func (f *Fake) findAndAdvance(matches func(Database) bool) (found []Database) {
 	for i, db := range f.databases {
-		if db.Key != key {
+		if !matches(db) {
 			continue
 		}
 
@@ -131,7 +134,7 @@ func (f *Fake) findAndAdvance(key string) (found []Database) {
 	}
 
 	f.databases = slices.DeleteFunc(f.databases, func(db Database) bool {
-		return db.Key == key && db.State == "deleting"
+		return matches(db) && db.State == "deleting"
 	})
 	return found
 }

@@ -33,10 +33,12 @@ type ledger struct {
 	resources sync.Map // maps a key to an external.Identity
 	calls     atomic.Int64
 	lookups   atomic.Int64 // the calls of Find
+	accounts  atomic.Int64 // the calls of Account
 }
 
 func (l *ledger) Account(context.Context) (string, error) {
 	l.calls.Add(1)
+	l.accounts.Add(1)
 	return "account-1", nil
 }
 

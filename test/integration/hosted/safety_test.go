@@ -35,6 +35,13 @@ func (f *fixture) runCommandInStatus() {
 	f.mergePatch(f.db, `{"metadata":{"annotations":{"`+key+`":"`+value+`"}}}`)
 }
 
+// sendByHand sends a request to the provider, as a person might.
+func (f *fixture) sendByHand(method, path, body string) {
+	req := httptest.NewRequest(method, path, strings.NewReader(body))
+	req.Header.Set("Authorization", "Bearer "+provider.FakeToken)
+	f.fake.ServeHTTP(httptest.NewRecorder(), req)
+}
+
 // replaceInCreations edits the body of each creation before the provider sees it.
 func (f *fixture) replaceInCreations(old, with string) {
 	f.interceptRequests(func(_ http.ResponseWriter, req *http.Request) bool {
@@ -126,9 +133,7 @@ func TestDatabaseOfAnotherCluster(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
 		theirs := `{"key":"test.` + f.db.Namespace + `.shop","cluster":"other-1","gigabytes":10,"password":"theirs"}`
-		creation := httptest.NewRequest(http.MethodPost, "/databases", strings.NewReader(theirs))
-		creation.Header.Set("Authorization", "Bearer "+provider.FakeToken)
-		f.fake.ServeHTTP(httptest.NewRecorder(), creation)
+		f.sendByHand(http.MethodPost, "/databases", theirs)
 
 		f.createDatabase()
 		f.awaitReadyReason("OtherCluster")
@@ -158,6 +163,25 @@ func TestDatabaseOfAnotherCluster(t *testing.T) {
 		expect.Equal(t, "tag", f.fake.Databases()[0].Cluster, string(kubeSystem.UID))
 		f.awaitConnection()
 	})
+}
+
+// A copy from a snapshot has the original's key, so only the ID in the status tells them apart.
+func TestDeletionSparesACopyWhoseOriginalIsGone(t *testing.T) {
+	f := newFixtureWithCreateWait(t, time.Second)
+	f.createDatabase()
+	f.awaitReadyReason("Reconciled")
+	f.stopOperator()
+	time.Sleep(f.createWait + time.Second) // until then, the status may lag behind a new database
+
+	original := f.fake.Databases()[0]
+	f.sendByHand(http.MethodPost, "/databases", `{"key":"`+original.Key+`","cluster":"`+original.Cluster+`","password":"old"}`)
+	f.sendByHand(http.MethodDelete, "/databases/"+original.ID, "")
+	f.sendByHand(http.MethodGet, "/databases?key="+original.Key, "") // completes the deletion
+	harness.Must(t, live.Delete(t.Context(), f.db))
+
+	f.startOperator(f.url)
+	f.awaitReadyReason("Duplicate")
+	f.expectAtProvider(databases{created: 2, remaining: 1})
 }
 
 func TestProviderChangesTheName(t *testing.T) {
