@@ -24,9 +24,7 @@ const (
 	externalTemplate = "external"
 
 	// templateRelease is the oldest Wherry on which the templates' code and tests are known to work.
-	templateRelease = "0.25.0"
-	// getRelease is the same for an external kind whose client has the method Get.
-	getRelease = "0.26.0"
+	templateRelease = "0.26.0"
 )
 
 // TemplateNames returns the values of the --template flag.
@@ -54,14 +52,10 @@ func (a AddKind) checkTemplate() error {
 // checkLibrary returns an error if the project's Wherry is too old for the template. If its release
 // is unknown, the check that compiles the new code still catches a missing function.
 func checkLibrary(ctx context.Context, p *project.Project, template string) error {
-	needed := templateRelease
-	if template == externalTemplate && !hasOtherFake(p) {
-		needed = getRelease
-	}
 	release := origin.UsedRelease(ctx, p.Files.Dir)
-	if release != "" && semver.Compare("v"+release, "v"+needed) < 0 {
+	if release != "" && semver.Compare("v"+release, "v"+templateRelease) < 0 {
 		return fmt.Errorf("the template %s needs Wherry %s or later, but this project uses %s: run wherry upgrade first",
-			template, needed, release)
+			template, templateRelease, release)
 	}
 
 	if template == externalTemplate {
@@ -76,8 +70,8 @@ func addFromTemplate(p *project.Project, v project.Values, template string) (res
 	if template == externalTemplate {
 		add = addExternal
 		if hasProvider(p) {
-			result.IfBroken = "If you have replaced the client in internal/provider, the template no longer fits it. " +
-				"In that case, " + copyInstead + "."
+			result.IfBroken = "The template relies on the generated names in cmd, internal/provider and test/e2e " +
+				"that Wherry's docs/outside.md lists. If your project lacks some of them, " + copyInstead + "."
 		}
 	}
 
