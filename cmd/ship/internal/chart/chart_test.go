@@ -185,3 +185,33 @@ spec: {group: acme.io, scope: Namespaced, names: {kind: Vault, plural: vaults}, 
 		expect.Contains(t, "notes with "+value, notes, "delete the dependent objects first")
 	}
 }
+
+// An operator of the external template starts without its flags, so Helm reports a success.
+func TestNotesNameTheProvidersFlags(t *testing.T) {
+	const readsClusterID = `
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: backup-cluster-id}
+rules: [{apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get]}]`
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	for name, tc := range map[string]struct {
+		role, args string
+		want       bool
+	}{
+		"another operator": {},
+		"no flags":         {role: readsClusterID, want: true},
+		"one flag":         {role: readsClusterID, args: "--provider-url=https://provider.test", want: true},
+		"both flags":       {role: readsClusterID, args: "--provider-url=https://provider.test,--cluster-name=a"},
+	} {
+		chart := newChart(t, operatorYAML(t)+tc.role)
+		if isHelm3(t) {
+			t.Skip("Helm 3 prints notes only with a cluster")
+		}
+		out, err := helm(t.Context(), io.Discard, "install", "any", chart.dir(), "--dry-run=client", "--set", "manager.args={"+tc.args+"}")
+		must(t, err)
+
+		_, notes, _ := strings.Cut(string(out), "NOTES:")
+		expect.Equal(t, name+": the notes name the flags", strings.Contains(notes, "--provider-url and --cluster-name"), tc.want)
+	}
+}

@@ -43,6 +43,9 @@ type facts struct {
 	Webhooks    bool `json:"webhooks"`    // some webhook calls a Service
 	CertManager bool `json:"certManager"` // cert-manager injects a CA into some object
 
+	// MayUseProvider is set if the operator may need the flags of the external template.
+	MayUseProvider bool `json:"mayUseProvider,omitzero"`
+
 	Fixed []fixedValue `json:"fixed"`
 	// WhyNotNamespaced explains why the chart rejects the watchNamespaces value. It is empty if the
 	// value is supported.
@@ -92,6 +95,7 @@ func (in *installer) facts(marks placeholders) facts {
 		WhyNotNamespaced: in.whyNotNamespaced(),
 		CertManager:      slices.ContainsFunc(in.objects, hasCertManager),
 		DisruptionBudget: in.disruptionBudget(),
+		MayUseProvider:   in.readsClusterID(),
 		Fixed:            in.fixedValues(),
 	}
 	f.MetricsService, f.MetricsPortIndex = in.metricsService()
@@ -100,6 +104,19 @@ func (in *installer) facts(marks placeholders) facts {
 		f.CRDs = append(f.CRDs, crd.GetName())
 	}
 	return f
+}
+
+// readsClusterID reports whether a role names the Namespace kube-system, whose UID tags external
+// resources. Nothing else in the manifests shows that an operator calls a provider.
+func (in *installer) readsClusterID() bool {
+	for _, role := range in.ofKind("ClusterRole") {
+		for _, rule := range find(role.Object, "rules") {
+			if covers(rule, "resources", "namespaces") && covers(rule, "resourceNames", "kube-system") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // addTemplates adds the embedded Helm templates to f.
