@@ -95,8 +95,8 @@ func TestCreationThatNeverArrivesEndsTheDeletion(t *testing.T) {
 		p.wantEnsure("Retrying", totalCreations(1))
 
 		p.wantEnsure("Creating", totalCreations(1))
-		if got := keeptest.ReadyCondition(p.site).Message; !strings.HasSuffix(got, ": timeout") {
-			t.Errorf("got the message %q, want it to end with the timeout", got)
+		if got := keeptest.ReadyCondition(p.site).Message; !strings.Contains(got, ": timeout; it counts as failed only at ") {
+			t.Errorf("got the message %q, want one with the timeout and the end of the wait", got)
 		}
 
 		sleepPastCreateWait()
