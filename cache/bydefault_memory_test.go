@@ -144,13 +144,20 @@ func TestGetOfABuiltInKindIgnoresAHandlersChange(t *testing.T) {
 
 // A kind stays decoded from its second List on, however slow the Lists are, and until they stop.
 func TestRepeatedListsDecodeACustomResourceOnce(t *testing.T) {
-	type testCase struct{ isTyped, withoutCopies bool }
+	type testCase struct {
+		isTyped, withoutCopies bool
+		packed                 *bool
+	}
 	runCases(t, map[string]testCase{
-		"typed":          {isTyped: true},
-		"unstructured":   {},
-		"without copies": {isTyped: true, withoutCopies: true},
+		"typed":                           {isTyped: true},
+		"unstructured":                    {},
+		"without copies":                  {isTyped: true, withoutCopies: true},
+		"typed, packed on request":        {isTyped: true, packed: new(true)},
+		"unstructured, packed on request": {packed: new(true)},
 	}, func(t *testing.T, tc testCase) {
-		r := start(t, withPlainWidgets(), plainWidgetFor(shortValue))
+		opts := withPlainWidgets()
+		opts.DefaultPacked = tc.packed
+		r := start(t, opts, plainWidgetFor(shortValue))
 		list := func() string { return r.listValue(tc.isTyped, client.UnsafeDisableDeepCopyOption(tc.withoutCopies)) }
 		list()
 		second := list()

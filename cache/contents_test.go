@@ -5,7 +5,9 @@ package cache_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -74,5 +76,29 @@ func TestContentsSayWhetherAKindIsPacked(t *testing.T) {
 
 		expect.Equal(t, "Objects", got.Objects, len(tc.objects))
 		expect.Equal(t, "Packed", got.Packed, tc.want)
+		expect.Equal(t, "NotPacked has a reason", got.NotPacked != "", !tc.want)
+	})
+}
+
+func TestContentsSayHowManyObjectsArePackedAndWhyNotAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		withValue := func(name string, size int) map[string]any {
+			return object(widgetKind, "a", name, map[string]any{"value": strings.Repeat("x", size)})
+		}
+		r := start(t, withPlainWidgets(), withValue("small", 1), withValue("text", 3000), withValue("text2", 3000), withValue("large", 20_000))
+		r.informer(&plainWidget{})
+
+		got := r.contents()[0]
+		expect.Equal(t, "PackedObjects", got.PackedObjects, 1)
+		expect.Equal(t, "NotPacked", got.NotPacked, "larger than 16 KiB; mostly text")
+
+		for _, name := range []string{"text", "text2", "large"} {
+			r.server.Put(withValue(name, 1))
+		}
+		synctest.Wait()
+
+		got = r.contents()[0]
+		expect.Equal(t, "PackedObjects after all have shrunk", got.PackedObjects, 4)
+		expect.Equal(t, "NotPacked after all have shrunk", got.NotPacked, "")
 	})
 }

@@ -219,3 +219,65 @@ func withPodWidgets() cache.Options {
 	scheme.AddKnownTypeWithName(widgetKind.GroupVersion().WithKind("WidgetList"), &podWidgetList{})
 	return cache.Options{Scheme: scheme}
 }
+
+// Each decoding allocates all strings, so workers that list many medium ones would need far more
+// memory than with controller-runtime, whose copies share them. So does a cache that doesn't pack.
+func TestHeldListsOfMediumStringsNeedNoMoreMemory(t *testing.T) {
+	heapWithLists := func(packed *bool) (heap int64) {
+		synctest.Test(t, func(t *testing.T) {
+			r := prepare(t, cache.Options{DefaultPacked: packed})
+			for n := range 200 {
+				var rules []any
+				for i := range 50 {
+					rules = append(rules, settingsText(n+i, 170)[:170])
+				}
+				r.server.Put(object(widgetKind, "a", fmt.Sprint(n), map[string]any{"rules": rules}))
+			}
+			empty := liveHeapBytes()
+			r.start()
+
+			var held []client.ObjectList
+			for range 4 {
+				_, list := ofKind(&unstructured.Unstructured{}, &unstructured.UnstructuredList{}, widgetKind)
+				r.must(r.cache.List(t.Context(), list))
+				held = append(held, list)
+				heap = liveHeapBytes() - empty
+			}
+			goruntime.KeepAlive(held)
+		})
+		return heap
+	}
+
+	if got, unpacked := heapWithLists(nil), heapWithLists(new(false)); got > unpacked*115/100 {
+		t.Errorf("four held Lists take %s, want at most 1.15 times the %s without packing", inMiB(got), inMiB(unpacked))
+	}
+}
+
+// A program asks for packing to save the memory of large objects, so an ordinary start must not
+// decode them all.
+func TestListsByNamespaceKeepLargeCustomResourcesCompressed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const namespaces, size = 40, 50_000
+		r := prepare(t, packAll)
+		for n := range namespaces {
+			var lines []any
+			for line := range strings.Lines(settingsText(n, size)) {
+				lines = append(lines, line)
+			}
+			r.server.Put(object(widgetKind, fmt.Sprint("n", n), "one", map[string]any{"lines": lines}))
+		}
+		r.start()
+		untyped, _ := ofKind(&unstructured.Unstructured{}, &unstructured.UnstructuredList{}, widgetKind)
+		r.informer(untyped)
+		idle := liveHeapBytes()
+
+		for n := range 2 * namespaces {
+			_, list := ofKind(&unstructured.Unstructured{}, &unstructured.UnstructuredList{}, widgetKind)
+			r.must(r.cache.List(t.Context(), list, client.InNamespace(fmt.Sprint("n", n/2))))
+		}
+
+		if added := liveHeapBytes() - idle; added > namespaces*size/4 {
+			t.Errorf("the Lists keep %s, want less than a quarter of the kind's %s", inMiB(added), inMiB(namespaces*size))
+		}
+	})
+}

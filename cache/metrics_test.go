@@ -60,7 +60,7 @@ func TestMetricsAndContentsCoverAllNamespacesAndCaches(t *testing.T) {
 
 			got := r.contents()[0]
 			expect.Equal(t, "contents", got, cache.KindContents{
-				Kind: "ConfigMap", Form: "typed", Synced: true, Packed: true,
+				Kind: "ConfigMap", Form: "typed", Synced: true, Packed: true, PackedObjects: 3,
 				Objects: 3, SkippedWrites: 2, LastEvent: lastEvent,
 				Bytes: got.Bytes, // compared with the metric below
 			})

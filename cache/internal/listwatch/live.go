@@ -127,7 +127,7 @@ func (s *Source) Decoder(gvk schema.GroupVersionKind, form apiutil.Form, content
 		if decodeObject(body, obj) != nil {
 			return nil
 		}
-		obj, _ = s.prepare(s.packAsSent(body, obj))
+		obj, _ = s.prepare(s.withJSON(obj, body))
 		m, _ := obj.(metav1.Object)
 		return m
 	})

@@ -5,6 +5,7 @@ package packed
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"reflect"
 	"testing"
 
@@ -55,9 +56,15 @@ func checkDecoding(t *testing.T, data []byte, fill func(*Object, []byte) error, 
 			t.Fatalf("%q: decoded %+v, %v; want %+v, %v", data, got, err, want, wantErr)
 		}
 		_, _, _ = o.Decoded()
-		if less, dropErr := o.DropManagedFields(); err == nil && dropErr == nil {
-			if err := less.DecodeInto(got); err != nil || len(got.ManagedFields) > 0 {
-				t.Fatalf("%q: without managedFields: %+v, %v", data, got, err)
+		if less := (&Object{Kind: podKind}); err == nil && fill(less, data) == nil {
+			less.SetManagedFields(nil)
+			want.ManagedFields = nil
+			err := less.DecodeInto(got)
+			if less.metadataInJSON && !jsontext.Value(data).IsValid() {
+				got.ManagedFields = nil // JSON with a duplicate name keeps them
+			}
+			if err != nil || !apiequality.Semantic.DeepEqual(got, want) {
+				t.Fatalf("%q: without managedFields: %+v, %v; want %+v", data, got, err, want)
 			}
 		}
 		accessors := reflect.ValueOf(o)

@@ -13,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
-	"github.com/wherry-dev/wherry/internal/cache/validjson"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
@@ -48,7 +47,7 @@ func checkMetadata(t *testing.T, data []byte) {
 	}
 	wantErr := utiljson.Unmarshal(data, &want)
 
-	o, err := Of(unusualKind, validjson.Object(data))
+	o, err := OfValidJSON(unusualKind, data)
 	if err != nil {
 		if wantErr == nil && data[0] == '{' {
 			t.Errorf("%q: got the error %v, but a full decoding succeeds", data, err)
@@ -140,11 +139,11 @@ func TestMetadataInJSONIsNotDecodedWhole(t *testing.T) {
 	for i := range annotations {
 		annotated.Annotations[fmt.Sprint("note", i)] = "text"
 	}
-	data := validjson.Object(must(json.Marshal(annotated)))
-	o := must(Of(podKind, data))
+	data := must(json.Marshal(annotated))
+	o := must(OfValidJSON(podKind, data))
 
 	cases := map[string]func(){
-		"Of":                 func() { must(Of(podKind, data)) },
+		"OfValidJSON":        func() { must(OfValidJSON(podKind, data)) },
 		"GetUID":             func() { o.GetUID() },
 		"GetLabels":          func() { o.GetLabels() },
 		"GetOwnerReferences": func() { o.GetOwnerReferences() },

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -21,8 +22,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// implicitKind returns a kind that has no dictionary yet.
-func implicitKind(t *testing.T, example runtime.Object) *Kind {
+// newKind returns a kind that has no dictionary yet.
+func newKind(t *testing.T, example runtime.Object) *Kind {
 	gvk := schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: t.Name()}
 	t.Cleanup(func() {
 		for _, key := range []dictionaryKey{{gvk, true}, {gvk, false}} {
@@ -30,7 +31,7 @@ func implicitKind(t *testing.T, example runtime.Object) *Kind {
 			delete(dictionaries.complete, key)
 		}
 	})
-	return &Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example), Implicit: true}
+	return &Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example)}
 }
 
 // jsonOf returns an object with the metadata of a real cluster.
@@ -44,41 +45,88 @@ func decodeAs(kind *Kind, data []byte) runtime.Object {
 	return obj
 }
 
-func packJSON(kind *Kind, data []byte) *Object { return AsSent(kind, data, decodeAs(kind, data)) }
+// packJSON packs an object by default. It returns nil if the object stays decoded.
+func packJSON(kind *Kind, data []byte) *Object {
+	o, _ := Choose(kind, Settings{}).Pack(decodeAs(kind, data), data).(*Object)
+	return o
+}
 
 // fillDictionary packs objects with the given fields until the kind has a dictionary.
 func fillDictionary(kind *Kind, fields string) {
 	for i := range 200 {
-		packJSON(kind, jsonOf(fmt.Sprint("sample", i), fields)).Compressed()
+		packJSON(kind, jsonOf(fmt.Sprint("sample", i), fields))
+	}
+}
+
+func TestWhichKindsArePacked(t *testing.T) {
+	secretKind := corev1.SchemeGroupVersion.WithKind("Secret")
+	untypedType := reflect.TypeFor[*unstructured.Unstructured]()
+	tests := map[string]struct {
+		kind          *Kind
+		settings      Settings
+		want          Reason
+		evenOnRequest bool
+	}{
+		"built-in":            {kind: podKind},
+		"typed Secret":        {kind: &Kind{secretKind, reflect.TypeFor[*corev1.Secret]()}},
+		"custom resource":     {kind: kindOf(&custom{})},
+		"unstructured":        {kind: &Kind{podKind.GroupVersionKind, untypedType}},
+		"custom in JSON":      {kind: kindOf(&custom{}), settings: Settings{ContentType: runtime.ContentTypeJSON}},
+		"built-in in JSON":    {kind: podKind, settings: Settings{ContentType: runtime.ContentTypeJSON}, want: configInJSON},
+		"turned off":          {kind: podKind, settings: Settings{Packed: new(false)}, want: turnedOff},
+		"shared reads":        {kind: podKind, settings: Settings{SharedReads: true}, want: sharedReads},
+		"transform":           {kind: podKind, settings: Settings{OwnTransform: true}, want: transformed},
+		"unstructured Secret": {kind: &Kind{secretKind, untypedType}, want: secretData},
+		"own decoder":         {kind: kindOf(&holder[jsonRetainer]{}), want: unusualType},
+		"interface":           {kind: kindOf(&holder[any]{}), want: unusualType},
+		"protobuf methods":    {kind: kindOf(&corev1.ConfigMap{}), want: unusualType},
+		"own type for pods":   {kind: &Kind{podKind.GroupVersionKind, reflect.TypeFor[*custom]()}, want: unusualType},
+		"own informer":        {kind: podKind, settings: Settings{OwnInformer: true}, want: ownInformer, evenOnRequest: true},
+		"metadata":            {kind: kindOf(&metav1.PartialObjectMetadata{}), want: onlyMetadata, evenOnRequest: true},
+	}
+	for name, tc := range tests {
+		expect.Equal(t, name+": reason", Choose(tc.kind, tc.settings).refusal, tc.want)
+
+		tc.settings.Packed = new(true)
+		expect.Equal(t, name+": packed on request", Choose(tc.kind, tc.settings).MayPack(), !tc.evenOnRequest)
 	}
 }
 
 // Large objects are too slow to decode for each read, and text would no longer be shared by copies.
-func TestWhichImplicitObjectsArePacked(t *testing.T) {
-	items := func(count int) string { return `"value":[` + strings.Repeat(`"item",`, count) + `""]` }
+// A program that asks for packing gets them packed all the same.
+func TestWhichObjectsArePacked(t *testing.T) {
+	items := func(count int, item string) string { return `"value":[` + strings.Repeat(`"`+item+`",`, count) + `""]` }
 	tests := map[string]struct {
 		fields string
-		want   bool
+		want   []Reason
 	}{
-		"small":           {items(1), true},
-		"below the limit": {items(maxImplicit/len(`"item",`) - 10), true},
-		"above the limit": {items(maxImplicit / len(`"item",`)), false},
-		"some text":       {`"value":["` + strings.Repeat("x", 500) + `"]`, true},
-		"escaped text":    {`"value":["` + strings.Repeat(`\"word\": `, 1000) + `"]`, false},
-		"mostly text":     {`"value":["` + strings.Repeat("x", 10_000) + `"]`, false},
+		"small":           {items(1, "item"), nil},
+		"below the limit": {items(maxContent/len(`"item",`)-10, "item"), nil},
+		"above the limit": {items(maxContent/len(`"item",`), "item"), []Reason{tooLarge}},
+		"some text":       {items(1, strings.Repeat("x", 500)), nil},
+		"escaped text":    {items(1, strings.Repeat(`\"word\": `, 1000)), []Reason{mostlyText}},
+		"mostly text":     {items(1, strings.Repeat("x", 10_000)), []Reason{mostlyText}},
+		"medium strings":  {items(50, strings.Repeat("x", 170)), []Reason{mostlyText}},
+		"short strings":   {items(100, strings.Repeat("x", 80)), nil},
 	}
 	for name, tc := range tests {
 		for _, example := range []runtime.Object{&holder[[]string]{}, &unstructured.Unstructured{}} {
-			o := packJSON(implicitKind(t, example), jsonOf("a", tc.fields))
+			what, kind, data := fmt.Sprintf("%s as %T", name, example), newKind(t, example), jsonOf("a", tc.fields)
+			byDefault, onRequest := Choose(kind, Settings{}), Choose(kind, Settings{Packed: new(true)})
 
-			expect.Equal(t, fmt.Sprintf("%s as %T is packed", name, example), o != nil, tc.want)
+			_, isPacked := byDefault.Pack(decodeAs(kind, data), data).(*Object)
+			_, isPackedOnRequest := onRequest.Pack(decodeAs(kind, data), data).(*Object)
+
+			expect.Equal(t, what+": packed", isPacked, tc.want == nil)
+			expect.Equal(t, what+": reasons", byDefault.Reasons(), tc.want)
+			expect.Equal(t, what+": packed on request", isPackedOnRequest, true)
 		}
 	}
 }
 
 // A kind in use takes the memory of both forms, which would be double for an incompressible object.
 func TestIncompressibleObjectStaysDecoded(t *testing.T) {
-	kind := implicitKind(t, &holder[[]byte]{})
+	kind := newKind(t, &holder[[]byte]{})
 	fillDictionary(kind, `"value":"AAAA"`)
 	zeros, noise := make([]byte, 2000), make([]byte, 2000)
 	must(rand.NewChaCha8([32]byte{}).Read(noise))
@@ -86,7 +134,7 @@ func TestIncompressibleObjectStaysDecoded(t *testing.T) {
 	for wantPacked, value := range map[bool][]byte{true: zeros, false: noise} {
 		data := jsonOf("a", `"value":"`+base64.StdEncoding.EncodeToString(value)+`"`)
 
-		stored := must(packJSON(kind, data).CompressedOrDecoded())
+		stored := Choose(kind, Settings{}).Pack(decodeAs(kind, data), data)
 
 		_, isPacked := stored.(*Object)
 		expect.Equal(t, "packed", isPacked, wantPacked)
@@ -98,8 +146,8 @@ func TestIncompressibleObjectStaysDecoded(t *testing.T) {
 
 // A dictionary takes about 100 kB, which a kind with a few objects would never win back.
 func TestVersionsOfOneObjectMakeNoDictionary(t *testing.T) {
-	kind := implicitKind(t, &holder[int]{})
-	isCompressed := func() bool { return packJSON(kind, jsonOf("a", `"value":1`)).Compressed().dictionary != nil }
+	kind := newKind(t, &holder[int]{})
+	isCompressed := func() bool { return packJSON(kind, jsonOf("a", `"value":1`)).dictionary != nil }
 
 	for range 500 {
 		expect.Equal(t, "compressed while it is alone", isCompressed(), false)
@@ -117,10 +165,10 @@ func TestDictionaryIncludesTheStatusOfNewObjects(t *testing.T) {
 	created, reconciled := `"value":[]`, `"value":[`+strings.Join(status, ",")+`]`
 	sizeAfter := func(versions ...string) (size int) {
 		t.Run(fmt.Sprint(len(versions), " versions"), func(t *testing.T) {
-			kind := implicitKind(t, &holder[[]string]{})
+			kind := newKind(t, &holder[[]string]{})
 			for i := range 200 {
 				for _, fields := range versions {
-					size = len(packJSON(kind, jsonOf(fmt.Sprint(i), fields)).Compressed().data)
+					size = len(must(OfValidJSON(kind, jsonOf(fmt.Sprint(i), fields))).Compressed().data)
 				}
 			}
 		})
@@ -134,8 +182,8 @@ func TestDictionaryIncludesTheStatusOfNewObjects(t *testing.T) {
 	}
 }
 
-// Implicit kinds are decoded straight from a pooled buffer, so no part of them may point into it.
-func TestImplicitObjectKeepsNoPartOfItsBuffer(t *testing.T) {
+// Plain types are decoded straight from a pooled buffer, so no part of them may point into it.
+func TestDecodedObjectKeepsNoPartOfItsBuffer(t *testing.T) {
 	type rawValues struct {
 		Extension runtime.RawExtension
 		Message   json.RawMessage
@@ -144,20 +192,31 @@ func TestImplicitObjectKeepsNoPartOfItsBuffer(t *testing.T) {
 	fields := func(n int) string {
 		return fmt.Sprintf(`"value":{"Extension":{"a": %d},"Message":[%[1]d],"Text":"%[1]d"}`, n)
 	}
-	kind := implicitKind(t, &holder[rawValues]{})
+	kind := newKind(t, &holder[rawValues]{})
 	fillDictionary(kind, fields(0))
 
 	var first, second holder[rawValues]
-	expect.ErrorIs(t, "DecodeInto", packJSON(kind, jsonOf("a", fields(1))).Compressed().DecodeInto(&first), nil)
-	expect.ErrorIs(t, "DecodeInto", packJSON(kind, jsonOf("b", fields(2))).Compressed().DecodeInto(&second), nil)
+	expect.ErrorIs(t, "DecodeInto", packJSON(kind, jsonOf("a", fields(1))).DecodeInto(&first), nil)
+	expect.ErrorIs(t, "DecodeInto", packJSON(kind, jsonOf("b", fields(2))).DecodeInto(&second), nil)
 
 	expect.Equal[runtime.Object](t, "first object", &first, decodeAs(kind, jsonOf("a", fields(1))))
+}
+
+// Whether or not packing was requested, a selector needs no decompression to judge an object.
+func TestLabelsOfUndecodedJSONAreNotCompressed(t *testing.T) {
+	kind := newKind(t, &unstructured.Unstructured{})
+	fillDictionary(kind, `"value":1`)
+	o := Choose(kind, Settings{Packed: new(true)}).Pack(must(OfValidJSON(kind, jsonOf("a", `"value":1`))), nil).(*Object)
+
+	expect.Equal(t, "compressed", o.dictionary != nil, true)
+	clear(o.data[o.plain+2:]) // everything compressed, apart from its length
+	expect.Equal(t, "labels", o.GetLabels(), metadata("a").Labels)
 }
 
 // An unstructured object reads back exactly, and a selector needs no decompression to judge it.
 func TestUnstructuredAsSent(t *testing.T) {
 	const fields = `"spec":{"big":9007199254740993,"float":2.0,"null":null,"empty":{},"none":[],"text":"<\u00e9>"}`
-	kind := implicitKind(t, &unstructured.Unstructured{})
+	kind := newKind(t, &unstructured.Unstructured{})
 	fillDictionary(kind, fields)
 
 	for _, stripped := range []bool{false, true} {
@@ -167,7 +226,7 @@ func TestUnstructuredAsSent(t *testing.T) {
 			want.SetManagedFields(nil)
 		}
 
-		o := AsSent(kind, data, want).Compressed()
+		o := Choose(kind, Settings{}).Pack(want, data).(*Object)
 
 		var got unstructured.Unstructured
 		expect.ErrorIs(t, "DecodeInto", o.DecodeInto(&got), nil)
@@ -196,6 +255,6 @@ func TestHasOwnDecoder(t *testing.T) {
 		&holder[[]jsonRetainer]{}:      true,
 		&holder[map[string]*ownTime]{}: true,
 	} {
-		expect.Equal(t, fmt.Sprintf("%T", example), HasOwnDecoder(reflect.TypeOf(example)), want)
+		expect.Equal(t, fmt.Sprintf("%T", example), traitsOf(reflect.TypeOf(example)).hasOwnDecoder, want)
 	}
 }

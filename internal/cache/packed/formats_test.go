@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// A Go type without a protobuf encoding is packed in the "binary form" (metadata as protobuf, the
-// rest as CBOR) if that loses nothing, and as JSON otherwise.
+// A Go type without a protobuf encoding is packed in CBOR if that loses nothing, and in JSON
+// otherwise.
 
 // custom is a custom resource with typical fields.
 type custom struct {
@@ -34,27 +34,27 @@ type custom struct {
 
 func (c *custom) DeepCopyObject() runtime.Object { return c }
 
-// inBinary accepts an object only if decoding reproduces it exactly.
-func TestBinaryForm(t *testing.T) {
+// Of uses CBOR only if decoding reproduces the object exactly.
+func TestCBOR(t *testing.T) {
 	const metadataJSON = `{"name":"a","uid":"u","labels":{"l":"v"},"creationTimestamp":"2026-01-01T00:00:00Z"}`
 	kind := kindOf(&custom{})
 	kind.GroupVersionKind = schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Custom"}
 	tests := map[string]struct {
-		fields     string
-		wantBinary bool
+		fields   string
+		wantCBOR bool
 	}{
 		"duration, and integer too large for a float64": {
-			fields:     `"big":9007199254740993,"every":"1h"`,
-			wantBinary: true,
+			fields:   `"big":9007199254740993,"every":"1h"`,
+			wantCBOR: true,
 		},
 		"Quantity and IntOrString": {
 			fields: `"pod":{"containers":[{"name":"a","resources":{"limits":{"cpu":"500m"}},` +
 				`"livenessProbe":{"httpGet":{"port":"web"}}}]}`,
-			wantBinary: true,
+			wantCBOR: true,
 		},
 		"condition with a time": {
-			fields:     `"conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]`,
-			wantBinary: true,
+			fields:   `"conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]`,
+			wantCBOR: true,
 		},
 		"RawExtension, whose bytes would change": {fields: `"raw":{"a":[1,"b"]}`},
 		"empty slice, which would become nil":    {fields: `"empty":[]`},
@@ -68,10 +68,10 @@ func TestBinaryForm(t *testing.T) {
 			}
 			original.SetGroupVersionKind(kind.GroupVersionKind)
 
-			packed := inBinary(kind, original)
+			packed := must(Of(kind, original))
 
-			expect.Equal(t, "packed in the binary form", packed != nil, tc.wantBinary)
-			if packed == nil {
+			expect.Equal(t, "packed in CBOR", packed.format == inCBOR, tc.wantCBOR)
+			if !tc.wantCBOR {
 				return
 			}
 			decoded := &custom{}
@@ -133,11 +133,12 @@ func TestWhichTypesArePackedAsJSON(t *testing.T) {
 			packed := must(Of(kindOf(tc.obj), tc.obj))
 
 			same(t, packed, tc.obj) // compares the decoded object and all getters
-			expect.Equal(t, "packed as JSON", packed.isJSON(), tc.wantJSON)
-			expect.Equal(t, "copies of the name", strings.Count(string(packed.data), "stored-once"), 1)
+			expect.Equal(t, "packed as JSON", packed.format == inJSON, tc.wantJSON)
+			_, content := split(packed.data)
+			expect.Equal(t, "the content repeats the name", strings.Contains(string(content), "stored-once"), tc.wantJSON)
 
 			mismatched := must(Of(podKind, tc.obj))
-			expect.Equal(t, "packed as JSON under another type's Kind", mismatched.isJSON(), true)
+			expect.Equal(t, "packed as JSON under another type's Kind", mismatched.format == inJSON, true)
 		})
 	}
 }
@@ -157,11 +158,14 @@ func (r *inputRetainer) Unmarshal(data []byte) error { return r.Value.UnmarshalJ
 
 // A user's decoder may keep its input and modify it later. That must not damage the cached bytes.
 func TestUnknownDecoderGetsACopy(t *testing.T) {
-	inputs := map[string]string{"JSON": `{"value":1}`, "protobuf with empty metadata": "\x0a\x00"}
-	for name, data := range inputs {
+	const emptyMetadata = "\x0a\x00"
+	for name, packed := range map[string]*Object{
+		"JSON":     {format: inJSON, metadataInJSON: true, data: []byte(emptyMetadata + `{"value":1}`)},
+		"protobuf": {format: inProtobuf, data: []byte(emptyMetadata)},
+	} {
 		t.Run(name, func(t *testing.T) {
-			decoded := &inputRetainer{}
-			packed := &Object{Kind: kindOf(decoded), data: []byte(data)}
+			decoded, data := &inputRetainer{}, string(packed.data)
+			packed.Kind = kindOf(decoded)
 			expect.ErrorIs(t, "DecodeInto", packed.DecodeInto(decoded), nil)
 			expect.Equal(t, "the decoder has kept its input", len(decoded.Value.data) > 0, true)
 
