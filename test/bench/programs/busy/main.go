@@ -62,6 +62,10 @@ func run(ctx context.Context) error {
 		if err := apiextensionsv1.AddToScheme(options.Scheme); err != nil {
 			return err
 		}
+	case "resync":
+		options.Cache.SyncPeriod = new(resyncPeriod)
+	case "concurrent rules":
+		options.Cache.DefaultNamespaces = map[string]cache.Config{workload.Rules: {}}
 	case "scrape":
 		options.Cache.DefaultNamespaces = map[string]cache.Config{}
 		for i := range workload.Tenants {
@@ -108,6 +112,14 @@ func measure(ctx context.Context, mgr ctrl.Manager, server, name string) (probe.
 		return measureFirstMarkedList(ctx, mgr)
 	case "field and label":
 		return measureOccasionalMarkedList(ctx, mgr)
+	case "concurrent apps":
+		return measureConcurrentLists(ctx, mgr, &workload.App{})
+	case "concurrent rules":
+		return measureConcurrentLists(ctx, mgr, workload.UnstructuredApp())
+	case "relist":
+		return measureRelist(ctx, mgr, server)
+	case "resync":
+		return measureResync(ctx, mgr)
 	default:
 		return measureReads(ctx, mgr, name)
 	}

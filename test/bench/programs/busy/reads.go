@@ -114,6 +114,9 @@ func clientReads(ctx context.Context, c client.Client) (map[string]readCase, err
 		"list pods": {times: 8, do: func(int) error {
 			return listExpecting(ctx, c, pods, &corev1.PodList{})
 		}},
+		"list apps": {times: 50, do: func(int) error {
+			return listExpecting(ctx, c, workload.ManyApps, &workload.AppList{})
+		}},
 		"list dashboards": {times: 1000, do: func(int) error {
 			return listExpecting(ctx, c, workload.Dashboards, &corev1.ConfigMapList{})
 		}},
@@ -182,7 +185,7 @@ func prepareScrape(ctx context.Context, mgr ctrl.Manager) (readCase, error) {
 }
 
 // listExpecting calls List, and fails unless the result has want items.
-func listExpecting(ctx context.Context, c client.Client, want int, list client.ObjectList, opts ...client.ListOption) error {
+func listExpecting(ctx context.Context, c client.Reader, want int, list client.ObjectList, opts ...client.ListOption) error {
 	if err := c.List(ctx, list, opts...); err != nil {
 		return err
 	}
