@@ -130,8 +130,8 @@ func TestNotFoundWhileRemovingAFinalizer(t *testing.T) {
 		})
 		t.Run(name+", from a mock", func(t *testing.T) {
 			f := withDeletedSite(t)
-			mock := f.clientWithHook(func(string, client.Object) error {
-				return apierrors.NewNotFound(schema.GroupResource{}, "")
+			mock := f.clientWithHook(func(_ string, obj client.Object) error {
+				return apierrors.NewNotFound(schema.GroupResource{}, obj.GetName())
 			})
 
 			f.must(remove(f, mock))

@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
+	"github.com/wherry-dev/wherry/internal/restmapping"
 )
 
 // This file sends the patches that store the record of an owner's data in an annotation, on the owner
@@ -101,8 +102,8 @@ func ignoreMissing(err error) error {
 	if err == nil || rejection.IsDenial(err) {
 		return err
 	}
-	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
+	if meta.IsNoMatchError(err) {
 		return nil
 	}
-	return err
+	return client.IgnoreNotFound(restmapping.WithoutUnserved(err))
 }
