@@ -100,6 +100,11 @@ func TestReadyStatefulSet(t *testing.T) {
 			want: notReady("0 of 1 pods are up to date; Kubernetes does not update a pod that is not ready, " +
 				"so delete such a pod once its template is correct" + bareEventsHint),
 		},
+		"an unready old pod does not block Recreate": {
+			spec:   "updateStrategy: {type: Recreate}",
+			status: currentGeneration + "replicas: 1",
+			want:   notReady("0 of 1 pods are up to date" + bareEventsHint),
+		},
 		"an unready old pod does not block Parallel": {
 			spec:   "podManagementPolicy: Parallel",
 			status: currentGeneration + "replicas: 1",
