@@ -89,6 +89,7 @@ func TestWritesInAnUnservedVersionAreRetried(t *testing.T) {
 		},
 		"the annotation with the owner's data": func(site *Site) error {
 			site.Annotations = nil
+			f.patch(f.object(secretYAML), `{"metadata":{"annotations":null}}`)
 			return applyPassword(site)
 		},
 		"keep.Status":               func(site *Site) error { return runStatus(site, func() {}) },
