@@ -180,7 +180,8 @@ func TestWhatFollowsFromEachError(t *testing.T) {
 	}
 }
 
-// RequeueAfter applies only after a success. RetryWithin caps the delay only after an error.
+// RequeueAfter and RequeueWithin apply only after a success. RetryWithin caps the delay only after an
+// error.
 func TestWhatFollowsFromEachResult(t *testing.T) {
 	const limit = time.Millisecond // shorter than the backoff
 	retryWithinLimit := func(err error) reconcile.Func {
@@ -189,11 +190,30 @@ func TestWhatFollowsFromEachResult(t *testing.T) {
 			return reconcile.Result{}, err
 		}
 	}
+	requeueWithinASecond := func(result reconcile.Result, err error) reconcile.Func {
+		return func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+			unfinished.RequeueWithin(ctx, time.Second)
+			return result, err
+		}
+	}
 	cases := map[string]struct {
 		reconciler reconcile.Func
 		want       effects
 		wantLog    string
 	}{
+		"RequeueWithin": {
+			reconciler: requeueWithinASecond(reconcile.Result{}, nil),
+			want:       effects{result: "requeue after 1s", nextIn: time.Second, nextCause: "requeued"},
+		},
+		"RequeueWithin and a longer RequeueAfter": {
+			reconciler: requeueWithinASecond(reconcile.Result{RequeueAfter: time.Hour}, nil),
+			want:       effects{result: "requeue after 1s", nextIn: time.Second, nextCause: "requeued"},
+		},
+		"RequeueWithin and a shorter RequeueAfter": {
+			reconciler: requeueWithinASecond(reconcile.Result{RequeueAfter: limit}, nil),
+			want:       effects{result: "requeue after 1ms", nextIn: limit, nextCause: "requeued"},
+		},
+		"RequeueWithin and an error": {reconciler: requeueWithinASecond(reconcile.Result{}, errTeapot), want: retriedWithBackoff("error")},
 		"RequeueAfter": {
 			reconciler: returning(reconcile.Result{RequeueAfter: time.Second}, nil),
 			want:       effects{result: "requeue after 1s", nextIn: time.Second, nextCause: "requeued"},

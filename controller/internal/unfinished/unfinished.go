@@ -31,8 +31,9 @@ type Key struct{}
 type Note struct {
 	condition atomic.Pointer[string]
 
-	mu          sync.Mutex
-	retryWithin time.Duration
+	mu            sync.Mutex
+	retryWithin   time.Duration
+	requeueWithin time.Duration
 }
 
 // NoteCondition tells the controller which kstatus condition of the object is true, such as
@@ -52,15 +53,13 @@ func NoteCondition(ctx context.Context, condition string) {
 // limit is not positive.
 func RetryWithin(ctx context.Context, limit time.Duration) {
 	n, ok := ctx.Value(Key{}).(*Note)
-	if !ok || limit <= 0 {
+	if !ok {
 		return
 	}
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.retryWithin == 0 || limit < n.retryWithin {
-		n.retryWithin = limit
-	}
+	n.retryWithin = shorter(n.retryWithin, limit)
 }
 
 // RetryLimit returns the shortest limit passed to RetryWithin, or zero.
@@ -68,6 +67,35 @@ func (n *Note) RetryLimit() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.retryWithin
+}
+
+// RequeueWithin is like RetryWithin, but applies if the reconcile returns no error. It is for
+// functions that need another reconcile, but have no Result to say so.
+func RequeueWithin(ctx context.Context, limit time.Duration) {
+	n, ok := ctx.Value(Key{}).(*Note)
+	if !ok {
+		return
+	}
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.requeueWithin = shorter(n.requeueWithin, limit)
+}
+
+// RequeueAfter returns the shorter of requested, the delay in the reconcile's result, and the limits
+// passed to RequeueWithin. It is zero if there is neither.
+func (n *Note) RequeueAfter(requested time.Duration) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return shorter(requested, n.requeueWithin)
+}
+
+// shorter returns the shorter of two delays. One that is not positive counts as none.
+func shorter(current, limit time.Duration) time.Duration {
+	if limit > 0 && (current <= 0 || limit < current) {
+		return limit
+	}
+	return current
 }
 
 // Refine corrects s, the state that the controller derived from a reconcile's result, with the

@@ -39,6 +39,11 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
+	if err := kubetools.Kubectl(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+
 	env = &envtest.Environment{Cluster: true}
 	return harness.Run(m, env, func(config *rest.Config) (err error) {
 		// Some tests run the shell blocks of a page.
