@@ -27,13 +27,6 @@ const (
 	RemedyKey  = "remedy"         // how to end it
 )
 
-// Package keep sets this label and annotation on its children, which identifies its requests in the
-// audit log.
-const (
-	ChildrenLabel     = "wherry.dev/children" // on every child
-	AppliedAnnotation = "wherry.dev/applied"  // on a child with the rule Replace
-)
-
 // TerminalVariable is set in the operator's environment if a project's make run shows the operator's
 // output in a terminal. The operator cannot tell that by itself, because make run reads the output
 // through a pipe.

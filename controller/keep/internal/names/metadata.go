@@ -11,18 +11,16 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller/internal/creation"
-	"github.com/wherry-dev/wherry/internal/testcontract"
 )
 
 const domain = "wherry.dev"
 
-// Children.Apply stores these on children. Two are declared in package testcontract, because
-// operatortest looks for them too.
+// Children.Apply stores these on children.
 const (
 	// SetLabel is used to list a set, which consists of the children that one owner applies with one
 	// FieldOwner. Its value is a [Hash] of the owner's UID and the FieldOwner, or RetainedSet. It does
 	// not prove ownership, because other controllers copy labels.
-	SetLabel = testcontract.ChildrenLabel
+	SetLabel = domain + "/children"
 
 	// RetainedSet is the value of SetLabel on retained children. No set has this value, so no set
 	// prunes them.
@@ -33,7 +31,7 @@ const (
 	OwnerLabel = domain + "/owner"
 
 	// AppliedAnnotation holds a [Hash] of the manifest of a child with the Replace rule.
-	AppliedAnnotation = testcontract.AppliedAnnotation
+	AppliedAnnotation = domain + "/applied"
 
 	// HeadlessSuffix follows that hash on a Service that a webhook made headless on creation. Replacing
 	// that Service is pointless, because the new one would be headless too.

@@ -15,9 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/internal/reads"
-	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/audit"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
 // isOptionalList reports whether attrs describe a list request that is allowed to fail, which its
@@ -99,19 +99,19 @@ func isOptionalDryRun(e audit.Event) bool {
 	if err := json.Unmarshal(e.RequestObject, &child); err != nil {
 		return false
 	}
-	return child.Labels[testcontract.ChildrenLabel] != "" && !hasReplaceRule(&child)
+	return child.Labels[written.ChildrenLabel] != "" && !hasReplaceRule(&child)
 }
 
 // hasReplaceRule reports whether keep writes child with the Replace rule, which adds an annotation.
 func hasReplaceRule(child *metav1.PartialObjectMetadata) bool {
-	return child.Annotations[testcontract.AppliedAnnotation] != ""
+	return child.Annotations[written.AppliedAnnotation] != ""
 }
 
 // appliedChild returns the request body if the request is an apply by package keep, or else nil.
 func appliedChild(e audit.Event) *metav1.PartialObjectMetadata {
 	var body metav1.PartialObjectMetadata
 	isApply := strings.Contains(e.RequestURI, "force=true") && json.Unmarshal(e.RequestObject, &body) == nil
-	if !isApply || body.Labels[testcontract.ChildrenLabel] == "" {
+	if !isApply || body.Labels[written.ChildrenLabel] == "" {
 		return nil
 	}
 	return &body

@@ -13,11 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/internal/expect"
-	"github.com/wherry-dev/wherry/internal/testcontract"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/audit"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/written"
 )
 
 // A childWrite is a write of the StatefulSet team/db. The zero value is a successful apply by
@@ -31,10 +31,10 @@ type childWrite struct {
 func (w childWrite) event(t *testing.T) audit.Event {
 	var child metav1.ObjectMeta
 	if !w.notByKeep {
-		child.Labels = map[string]string{testcontract.ChildrenLabel: "set"}
+		child.Labels = map[string]string{written.ChildrenLabel: "set"}
 	}
 	if w.replaces {
-		child.Annotations = map[string]string{testcontract.AppliedAnnotation: "hash"}
+		child.Annotations = map[string]string{written.AppliedAnnotation: "hash"}
 	}
 	if w.isUpdate {
 		child.UID = "1"
