@@ -20,7 +20,8 @@ func TestIsUnserved(t *testing.T) {
 	const oldText = "the server could not find the requested resource"
 	sites := schema.GroupResource{Group: "example.com", Resource: "sites"}
 	notFound := func(message string, details *metav1.StatusDetails) error {
-		return &apierrors.StatusError{ErrStatus: metav1.Status{Code: 404, Reason: metav1.StatusReasonNotFound, Message: message, Details: details}}
+		status := metav1.Status{Code: 404, Reason: metav1.StatusReasonNotFound, Message: message, Details: details}
+		return &apierrors.StatusError{ErrStatus: status}
 	}
 
 	for name, test := range map[string]struct {

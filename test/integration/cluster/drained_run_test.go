@@ -16,7 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// backupChildren returns a ConfigMap that is named after the release, and a yearly CronJob that loads it.
+// backupChildren returns a ConfigMap named after the release, and a yearly CronJob that loads it.
 func backupChildren(namespace, release string) []client.Object {
 	settings := &corev1.ConfigMap{ObjectMeta: objectMeta(namespace, "settings-"+release)}
 	pods := template("backup", map[string]string{simulate: "complete:1h"})
