@@ -8,6 +8,8 @@
 //   - a default that replaces a user's false or 0 (defaults.go);
 //   - a printer column or a scale subresource whose path names no field (paths.go).
 //
+// It also finds the fields that lack a marker without which their content is lost (pruned.go).
+//
 // A false alarm is worse than a missed mistake, so each check stays silent when in doubt.
 // TestWarningsAgreeWithControllerGen verifies the first two checks against controller-gen itself.
 package apicheck

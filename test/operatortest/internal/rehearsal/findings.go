@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/runtime"
+
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/test/internal/events"
@@ -48,6 +50,10 @@ func (r *Rehearsal) adviceFor(lacked []missing.Permission) missing.List {
 // PathWarnings returns warnings about printer columns and scale paths that refer to no field. See
 // [project.Project.PathWarnings].
 func (r *Rehearsal) PathWarnings() string { return r.project.PathWarnings() }
+
+// PrunedFields returns the fields of scheme's types whose content the API server would drop. See
+// [project.Project.PrunedFields].
+func (r *Rehearsal) PrunedFields(scheme *runtime.Scheme) []string { return r.project.PrunedFields(scheme) }
 
 // MalformedWrites returns the operator's writes that the API server rejected as malformed. See
 // [audit.Recorder.MalformedWrites].
