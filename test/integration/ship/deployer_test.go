@@ -48,6 +48,11 @@ func TestDeployerWhoMayNotList(t *testing.T) {
 	f.mustMake("deploy", watching("a"))
 	f.wantBindings("after a further restriction", "a")
 
+	// The running operator's flag may have its value in a word of its own.
+	f.mustMake("deploy", strings.Replace(watching("a", "b"), "--watch-namespaces=", `--watch-namespaces", "`, 1))
+	f.mustMake("deploy", watching("a"))
+	f.wantBindings("after a restriction of --watch-namespaces a,b", "a")
+
 	_, err = f.make("deploy", forAll)
 	wantErrorWith(t, err, "installed only for a,", "Nothing was changed")
 	f.mustMake("deploy CONFIG=config/default", forAll)

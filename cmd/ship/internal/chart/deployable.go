@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 // CheckDeployable returns an error if the API server would accept the manifests in file, but the
@@ -38,12 +40,12 @@ func readDeployable(dir, file string) ([]*object, error) {
 // not in the pods. YAML turns a carriage return in IMG into a space.
 func checkImages(objects []*object) error {
 	for _, o := range objects {
-		for _, container := range find(o.Object, "spec.template.spec.containers") {
+		for _, container := range workload.Containers(o) {
 			image, hasImage := container["image"].(string)
 			isBlank := strings.TrimSpace(image) == ""
 			switch {
 			// Other workloads may leave their image to a tool that fills it in.
-			case hasImage && isBlank && container["name"] == "manager":
+			case hasImage && isBlank && container["name"] == workload.Manager:
 				return fmt.Errorf("%s has an empty image: check IMG", describe(o))
 			case !isBlank && strings.ContainsFunc(image, unicode.IsSpace):
 				return fmt.Errorf("%s has the image %q: check IMG for a space or a carriage return", describe(o), image)

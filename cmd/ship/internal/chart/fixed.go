@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 const (
@@ -123,7 +125,7 @@ func (in *installer) fixedCRDs() []fixedValue {
 }
 
 func (in *installer) fixedMetrics() (fixed []fixedValue) {
-	if flagValue(in.container, addressFlag) == "0" {
+	if workload.Flag(in.container, addressFlag) == "0" {
 		fixed = append(fixed, fixedValue{
 			Path:           "metrics.enabled",
 			ForbiddenValue: true,
@@ -132,7 +134,7 @@ func (in *installer) fixedMetrics() (fixed []fixedValue) {
 		})
 	}
 
-	if secure, err := strconv.ParseBool(flagValue(in.container, secureFlag)); err == nil && !secure {
+	if secure, err := strconv.ParseBool(workload.Flag(in.container, workload.SecureFlag)); err == nil && !secure {
 		fixed = append(fixed, fixedValue{
 			Path:           "metrics.secure",
 			ForbiddenValue: true,

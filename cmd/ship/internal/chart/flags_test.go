@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 // The chart reads and overrides the operator's flags, so it must understand a command line as
@@ -50,7 +51,7 @@ func (f operatorFlags) metricsEnabled() bool { return f.metricsAddr != "0" }
 
 // commandLine returns the command and the args of the rendered operator.
 func (release renderedObjects) commandLine() []string {
-	return commandLine(release.manager())
+	return workload.CommandLine(release.manager())
 }
 
 // parsedFlags parses the words after "/manager", or all words if there is no such command.

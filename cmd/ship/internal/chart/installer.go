@@ -19,6 +19,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 // InstallerFile is the path of the installer in a project.
@@ -97,25 +99,19 @@ func projectName(dir string) (string, error) {
 	return project.Name, nil
 }
 
-// findOperator sets in.deployment, in.pod and in.container. As in package operatortest, the
-// operator is the first Deployment with a container named "manager".
+// findOperator sets in.deployment, in.pod and in.container.
 func (in *installer) findOperator() error {
-	for _, o := range in.ofKind("Deployment") {
-		for _, container := range find(o.Object, "spec.template.spec.containers") {
-			if container["name"] != "manager" {
-				continue
-			}
-			if o.GetNamespace() == "" {
-				return fmt.Errorf("%s has no namespace: set one in config/default/kustomization.yaml", describe(o))
-			}
-
-			in.deployment, in.pod, in.container = o, find(o.Object, "spec.template.spec")[0], container
-			return nil
-		}
+	in.deployment, in.container = workload.Find(in.ofKind("Deployment"), workload.Manager)
+	if in.deployment == nil {
+		return errors.New(`dist/install.yaml has no Deployment with a container "manager": see make render. ` +
+			"Charts do not support an operator that is a DaemonSet: use make deploy or make build-installer")
+	}
+	if in.namespace() == "" {
+		return fmt.Errorf("%s has no namespace: set one in config/default/kustomization.yaml", describe(in.deployment))
 	}
 
-	return errors.New(`dist/install.yaml has no Deployment with a container "manager": see make render. ` +
-		"Charts do not support an operator that is a DaemonSet: use make deploy or make build-installer")
+	in.pod = find(in.deployment.Object, "spec.template.spec")[0]
+	return nil
 }
 
 func (in *installer) namespace() string { return in.deployment.GetNamespace() }

@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 // metricsService returns the name of the Service for the operator's metrics, and the index of its
@@ -32,7 +34,7 @@ func (in *installer) metricsService() (name string, portIndex int) {
 
 // metricsPorts returns the numbers of the pod's ports that may serve the metrics, the likeliest first.
 func (in *installer) metricsPorts() []string {
-	address := flagValue(in.container, addressFlag)
+	address := workload.Flag(in.container, addressFlag)
 	host, port, _ := net.SplitHostPort(address)
 	if port != "" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
 		return []string{port} // a port named https then serves something else

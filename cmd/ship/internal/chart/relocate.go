@@ -6,6 +6,8 @@ package chart
 import (
 	"regexp"
 	"strings"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 const (
@@ -80,7 +82,7 @@ func (r relocation) apply(o *object) {
 	case "Deployment":
 		// The operator must watch the namespaces that its Roles end up in.
 		for _, container := range find(o.Object, "spec.template.spec.containers") {
-			rewriteFlag(container, watchFlag, r.names)
+			rewriteFlag(container, workload.WatchFlag, r.names)
 		}
 	}
 }

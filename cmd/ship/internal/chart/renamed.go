@@ -10,18 +10,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
-const (
-	// certSecretFlag makes the operator generate its own webhook certificate, unless certPathFlag
-	// supplies one.
-	certSecretFlag = "webhook-cert-secret"
-	certPathFlag   = "webhook-cert-path"
-
-	// injectCAAnnotation holds the NAMESPACE/NAME of the Certificate whose CA cert-manager injects
-	// into an object.
-	injectCAAnnotation = "cert-manager.io/inject-ca-from"
-)
+// injectCAAnnotation holds the NAMESPACE/NAME of the Certificate whose CA cert-manager injects into
+// an object.
+const injectCAAnnotation = "cert-manager.io/inject-ca-from"
 
 // renameAdvice deliberately does not suggest writing an overlay's names into cmd/main.go, because
 // that would break config/default, which make test and make run use.
@@ -36,7 +31,7 @@ const renameAdvice = "  Remove namePrefix and nameSuffix from the overlay. If yo
 // fail.
 func (in *installer) checkWebhookNames(dir string) error {
 	problem := in.renamedCertificate(certificatesInSource(dir))
-	if problem == "" && in.makesOwnCertificate() {
+	if _, container := workload.Find(in.objects, workload.Manager); problem == "" && workload.CertificateSecret(container) != "" {
 		problem = in.renamedService(serviceInSource(dir))
 	}
 	if problem == "" {
@@ -112,17 +107,4 @@ func (in *installer) newNameOf(kind, oldName string) (newName string, isRenamed 
 		}
 	}
 	return newName, newName != ""
-}
-
-// makesOwnCertificate reports whether the operator's flags tell it to generate its webhook
-// certificate and inject the CA itself.
-func (in *installer) makesOwnCertificate() bool {
-	for _, o := range in.objects { // the operator may be a Deployment or a DaemonSet
-		for _, container := range find(o.Object, "spec.template.spec.containers") {
-			if container["name"] == "manager" && flagValue(container, certSecretFlag) != "" {
-				return flagValue(container, certPathFlag) == ""
-			}
-		}
-	}
-	return false
 }

@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 // mentionsWatchFlag reports whether any Go file in the project contains the name of the
@@ -34,7 +36,7 @@ func mentionsWatchFlag(project fs.FS) (found bool) {
 // watched returns the comma-separated namespaces that the installer restricts the operator to, or
 // "" if there is no restriction. If the flag is repeated, the last value wins.
 func (in *installer) watched() string {
-	return flagValue(in.container, watchFlag)
+	return workload.Flag(in.container, workload.WatchFlag)
 }
 
 // whyNotNamespaced explains why the chart cannot restrict the operator to the namespaces in the

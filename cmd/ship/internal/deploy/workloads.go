@@ -6,13 +6,15 @@ package deploy
 import (
 	"fmt"
 	"strings"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 // placeholderImage is the image that the manifests have if IMG is not set.
 const placeholderImage = "controller:latest"
 
-func containersOf(workload *object) []*object {
-	return objectsAt(workload, "spec", "template", "spec", "containers")
+func containersOf(o *object) []*object {
+	return objectsAt(o, "spec", "template", "spec", "containers")
 }
 
 // checkImageIsNamed returns an error if the placeholder would replace a running image. A first
@@ -40,11 +42,9 @@ func (in installation) checkImageIsNamed() error {
 // watchedNamespaces returns the namespaces to which its flags restrict the running operator.
 func (in installation) watchedNamespaces() (namespaces []string) {
 	for _, stored := range in.stored {
-		for _, container := range containersOf(stored) {
-			for _, arg := range textsAt(container, "args") {
-				if list, ok := strings.CutPrefix(arg, "--watch-namespaces="); ok {
-					namespaces = append(namespaces, strings.Fields(strings.ReplaceAll(list, ",", " "))...)
-				}
+		for _, container := range workload.Containers(stored) {
+			for _, flag := range workload.FindFlag(container, workload.WatchFlag) {
+				namespaces = append(namespaces, strings.Fields(strings.ReplaceAll(flag.Value, ",", " "))...)
 			}
 		}
 	}

@@ -12,6 +12,8 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 )
 
 const (
@@ -145,19 +147,19 @@ func operatorContainer(objects []*unstructured.Unstructured) (string, error) {
 	all := slices.Concat(inDeployments, inDaemonSets)
 
 	switch {
-	case slices.Contains(inDeployments, managerContainer):
-		return managerContainer, nil
+	case slices.Contains(inDeployments, workload.Manager):
+		return workload.Manager, nil
 	case len(inDeployments) == 1:
 		return inDeployments[0], nil
-	case slices.Contains(inDaemonSets, managerContainer):
-		return managerContainer, nil
+	case slices.Contains(inDaemonSets, workload.Manager):
+		return workload.Manager, nil
 	case len(all) == 1:
 		return all[0], nil
 	case len(all) == 0:
 		return "", fmt.Errorf("the manifests have no Deployment or DaemonSet: %s manifests that run the operator in one", renderAdvice)
 	}
 	return "", fmt.Errorf("the operator may be any of the containers %q: name its container %q, or %s manifests without the others",
-		all, managerContainer, renderAdvice)
+		all, workload.Manager, renderAdvice)
 }
 
 // mainContainers returns the names of the containers in all workloads of a kind, except for known
@@ -178,7 +180,7 @@ func mainContainers(objects []*unstructured.Unstructured, kind string) []string 
 		}
 
 		preferred := pod.Annotations["kubectl.kubernetes.io/default-container"]
-		if slices.Contains(inPod, preferred) && !slices.Contains(inPod, managerContainer) {
+		if slices.Contains(inPod, preferred) && !slices.Contains(inPod, workload.Manager) {
 			inPod = []string{preferred}
 		}
 		names = append(names, inPod...)

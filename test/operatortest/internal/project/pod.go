@@ -6,15 +6,16 @@ package project
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
-)
 
-const managerContainer = "manager"
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
+)
 
 // SimulatedNode is the name of the embedded cluster's node.
 const SimulatedNode = "node-1"
@@ -29,57 +30,37 @@ type Pod struct {
 
 	labels  labels.Set
 	volumes []corev1.Volume
+
+	certificateSecret string // where the operator keeps a webhook certificate of its own making, or ""
 }
 
-// findOperatorPod returns the pod that has the named container. It prefers a Deployment, because a
-// DaemonSet that ships alongside one is the operator's node agent.
-func findOperatorPod(objects []*unstructured.Unstructured, container string) (pod Pod, found bool) {
-	if pod, found := findPodOf("Deployment", objects, container); found {
-		return pod, true
+// findOperatorPod returns the pod that has the named container.
+func findOperatorPod(objects []*unstructured.Unstructured, name string) (pod Pod, found bool) {
+	object, container := workload.Find(objects, name)
+	if object == nil {
+		return Pod{}, false
 	}
-	if pod, found := findPodOf("DaemonSet", objects, container); found {
+
+	template := As[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
+	index := slices.IndexFunc(template.Spec.Containers, func(c corev1.Container) bool { return c.Name == name })
+	if index < 0 {
+		return Pod{}, false // the workload is invalid
+	}
+
+	pod = Pod{
+		Namespace: object.GetNamespace(),
+		Account:   cmp.Or(template.Spec.ServiceAccountName, "default"),
+		Workload:  object.GetName(),
+		Container: template.Spec.Containers[index],
+		labels:    template.Labels,
+		volumes:   template.Spec.Volumes,
+
+		certificateSecret: workload.CertificateSecret(container),
+	}
+	if object.GetKind() == "DaemonSet" {
 		pod.Node = SimulatedNode
-		return pod, true
 	}
-	return Pod{}, false
-}
-
-// findPodOf returns the pod of the first workload of the given kind that has the named container.
-func findPodOf(kind string, objects []*unstructured.Unstructured, container string) (pod Pod, found bool) {
-	for _, object := range objects {
-		if object.GroupVersionKind() != appsv1.SchemeGroupVersion.WithKind(kind) {
-			continue
-		}
-
-		template := As[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
-		for _, c := range template.Spec.Containers {
-			if c.Name == container {
-				return Pod{
-					Namespace: object.GetNamespace(),
-					Account:   cmp.Or(template.Spec.ServiceAccountName, "default"),
-					Workload:  object.GetName(),
-					Container: c,
-					labels:    template.Labels,
-					volumes:   template.Spec.Volumes,
-				}, true
-			}
-		}
-	}
-	return Pod{}, false
-}
-
-// Flag returns the last value of the named flag in the operator's arguments, or "" if it is not
-// set. It accepts both --name=value and --name value.
-func (p *Project) Flag(name string) (value string) {
-	for i, arg := range p.Pod.Container.Args {
-		key, inlineValue, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		if key == name && hasValue {
-			value = inlineValue
-		} else if key == name && i+1 < len(p.Pod.Container.Args) {
-			value = p.Pod.Container.Args[i+1]
-		}
-	}
-	return value
+	return pod, true
 }
 
 // IsOperatorPod reports whether object is a simulated pod of the operator itself. Its problems,

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
@@ -76,7 +77,7 @@ func Parse(dir string, text []byte) (*Project, error) {
 		return nil, err
 	}
 
-	p, err := newProject(dir, objects, managerContainer, prerequisites)
+	p, err := newProject(dir, objects, workload.Manager, prerequisites)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func newProject(dir string, objects []*unstructured.Unstructured, container stri
 
 // Summary returns the facts about the manifests that package missing needs for its RBAC advice.
 func (p *Project) Summary() (info missing.Install) {
-	info.Layout = p.Layout
+	info.Layout, info.CertificateSecret = p.Layout, p.Pod.certificateSecret
 	for _, object := range p.Objects {
 		if object.GetKind() == "ClusterRole" && p.PrerequisiteFile(object) == "" {
 			info.HasClusterRole = true
@@ -120,11 +121,6 @@ func (p *Project) Summary() (info missing.Install) {
 			role, _, _ := unstructured.NestedString(object.Object, "roleRef", "name")
 			info.BindsCARole = info.BindsCARole || strings.HasSuffix(role, missing.CARole)
 		}
-	}
-
-	// The operator generates its own certificate only if it is not given the path of one.
-	if p.Flag("webhook-cert-path") == "" {
-		info.CertificateSecret = p.Flag("webhook-cert-secret")
 	}
 	return info
 }

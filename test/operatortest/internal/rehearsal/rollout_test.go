@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
@@ -21,7 +22,8 @@ func TestWebhooksAnswerAfterTheStopSignal(t *testing.T) {
 	rendered, err := project.Read(t.Context(), exampleDir)
 	harness.Must(t, err)
 	// A rehearsal normally runs without the delay, so pass the manifests' value explicitly.
-	delayFlag := "--shutdown-delay=" + rendered.Flag("shutdown-delay")
+	_, container := workload.Find(rendered.Objects, workload.Manager)
+	delayFlag := "--shutdown-delay=" + workload.Flag(container, "shutdown-delay")
 	options := Options{Dir: exampleDir, Args: []string{delayFlag}, Log: t.Output()}
 	rehearsal, err := start(t.Context(), options, rendered)
 	harness.Must(t, err)
