@@ -6,7 +6,10 @@ package chart
 import (
 	"slices"
 
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/internal/manifest/rbac"
 )
 
 // removeReviews removes tokenreviews and subjectaccessreviews from an RBAC rule that is moving from
@@ -40,20 +43,14 @@ func removeReviews(rule fields) (needed bool) {
 // permission that it grants, even one that has no effect in a Role.
 func (in *installer) grantsRights() bool {
 	for _, role := range slices.Concat(in.ofKind("ClusterRole"), in.ofKind("Role")) {
-		for _, rule := range find(role.Object, "rules") {
-			if covers(rule, "apiGroups", "rbac.authorization.k8s.io") &&
-				covers(rule, "resources", "roles", "rolebindings") &&
-				covers(rule, "verbs", "create", "update", "patch") {
+		for _, rule := range rbac.Rules(role) {
+			mayWrite := func(resource string) bool { return rbac.Allows(rule, rbacv1.GroupName, resource, "create", "update", "patch") }
+			if mayWrite("roles") || mayWrite("rolebindings") {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-// covers reports whether the list rule[key] contains one of names, or the wildcard.
-func covers(rule fields, key string, names ...string) bool {
-	return slices.ContainsFunc(texts(rule, key), func(name string) bool { return name == "*" || slices.Contains(names, name) })
 }
 
 // texts returns a copy of f[key], or nil if that is not a list of strings.

@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/internal/manifest/rbac"
 )
 
 // checkNoRenamedOperator returns an error if an operator whose objects have another prefix or suffix
@@ -87,12 +89,11 @@ func (in installation) listOtherManagers(ctx context.Context, bindings bindingSe
 // grants reports whether a rule of role names a kind that the manifests define. With the suffix
 // "/status", the rule must allow writing the status, which only a controller of that kind does.
 func (in installation) grants(role *object, suffix string) bool {
-	isWrite := func(verb string) bool { return verb == "update" || verb == "patch" || verb == "*" }
 	for _, definition := range in.manifests.ofKind(crdKind) {
 		plural, group, _ := strings.Cut(definition.GetName(), ".")
-		for _, rule := range objectsAt(role, "rules") {
-			namesKind := slices.Contains(textsAt(rule, "apiGroups"), group) && slices.Contains(textsAt(rule, "resources"), plural+suffix)
-			if namesKind && (suffix == "" || slices.ContainsFunc(textsAt(rule, "verbs"), isWrite)) {
+		for _, rule := range rbac.Rules(role) {
+			namesKind := slices.Contains(rule.APIGroups, group) && slices.Contains(rule.Resources, plural+suffix)
+			if namesKind && (suffix == "" || rbac.Allows(rule, group, plural+suffix, "update", "patch")) {
 				return true
 			}
 		}

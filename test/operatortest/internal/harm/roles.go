@@ -10,6 +10,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/internal/manifest/rbac"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
@@ -49,11 +50,7 @@ func namedResources(rules []rbacv1.PolicyRule) (resources []schema.GroupResource
 
 // allows reports whether rules grant verb for all objects of resource.
 func allows(rules []rbacv1.PolicyRule, verb string, resource schema.GroupResource) bool {
-	covers := func(list []string, item string) bool {
-		return slices.Contains(list, item) || slices.Contains(list, "*")
-	}
 	return slices.ContainsFunc(rules, func(rule rbacv1.PolicyRule) bool {
-		return len(rule.ResourceNames) == 0 &&
-			covers(rule.Verbs, verb) && covers(rule.APIGroups, resource.Group) && covers(rule.Resources, resource.Resource)
+		return rbac.Allows(rule, resource.Group, resource.Resource, verb) && rbac.AllowsName(rule, "")
 	})
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/wherry-dev/wherry/internal/manifest/rbac"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
@@ -46,15 +46,9 @@ func (c *Checker) isExcusedByName(p missing.Permission) bool {
 // allowsForListedNames reports whether a role in the manifests would allow p for the objects in a
 // rule's resourceNames.
 func (c *Checker) allowsForListedNames(p missing.Permission) bool {
-	for _, rule := range c.rulesIn(p.Namespace) {
-		if len(rule.ResourceNames) == 0 {
-			continue
-		}
-		if ruleCovers(rule.APIGroups, p.Group) && ruleCovers(rule.Resources, p.Resource) && ruleCovers(rule.Verbs, p.Verb) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.rulesIn(p.Namespace), func(rule rbacv1.PolicyRule) bool {
+		return len(rule.ResourceNames) > 0 && rbac.Allows(rule, p.Group, p.Resource, p.Verb)
+	})
 }
 
 // rulesIn returns the rules of the manifests' ClusterRoles, and of their Roles in namespace. As in
@@ -66,23 +60,9 @@ func (c *Checker) rulesIn(namespace string) []rbacv1.PolicyRule {
 
 	var rules []rbacv1.PolicyRule
 	for _, object := range c.project.Objects {
-		if kind := object.GetKind(); kind != "Role" && kind != "ClusterRole" {
-			continue
-		}
-
-		// A ClusterRole has all fields of a Role, so one type serves for both.
-		var role rbacv1.Role
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &role); err != nil {
-			continue // a kind with the same name in another API group
-		}
-		if object.GetKind() == "ClusterRole" || c.project.NamespaceOf(object) == namespace {
-			rules = append(rules, role.Rules...)
+		if object.GetKind() == "ClusterRole" || (object.GetKind() == "Role" && c.project.NamespaceOf(object) == namespace) {
+			rules = append(rules, rbac.Rules(object)...)
 		}
 	}
 	return rules
-}
-
-// ruleCovers reports whether a list in an RBAC rule contains item or the wildcard.
-func ruleCovers(list []string, item string) bool {
-	return slices.Contains(list, item) || slices.Contains(list, "*")
 }

@@ -12,9 +12,9 @@ import (
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/wherry-dev/wherry/internal/manifest/rbac"
 )
 
 const (
@@ -64,6 +64,7 @@ func (p *Project) asksForCA(object *unstructured.Unstructured) bool {
 // hasInjector reports whether the project ships a workload, such as a Job, that has permission to
 // change target and so may inject its CA.
 func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
+	group, resource := target.GroupVersionKind().Group, strings.ToLower(target.GetKind())+"s"
 	for _, object := range p.Objects {
 		pod := podSpecOf(object)
 		if len(pod.Containers) == 0 || p.PrerequisiteFile(object) != "" {
@@ -77,7 +78,7 @@ func (p *Project) hasInjector(target *unstructured.Unstructured) bool {
 		}
 
 		for _, rule := range p.rulesOf(namespace, account)[""] {
-			if allowsChange(rule, target) {
+			if rbac.Allows(rule, group, resource, "update", "patch") && rbac.AllowsName(rule, target.GetName()) {
 				return true
 			}
 		}
@@ -94,16 +95,4 @@ func podSpecOf(object *unstructured.Unstructured) corev1.PodSpec {
 		return As[batchv1.Job](object).Spec.Template.Spec // a Deployment has the same field
 	}
 	return corev1.PodSpec{}
-}
-
-// allowsChange reports whether rule allows an update or a patch of a webhook configuration or CRD.
-func allowsChange(rule rbacv1.PolicyRule, target *unstructured.Unstructured) bool {
-	resource := strings.ToLower(target.GetKind()) + "s"
-	allowsForKind := sets.New(rule.APIGroups...).HasAny("*", target.GroupVersionKind().Group) &&
-		sets.New(rule.Resources...).HasAny("*", resource) &&
-		sets.New(rule.Verbs...).HasAny("*", "update", "patch")
-	if !allowsForKind {
-		return false
-	}
-	return len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, target.GetName())
 }
