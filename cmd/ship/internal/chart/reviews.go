@@ -44,7 +44,9 @@ func removeReviews(rule fields) (needed bool) {
 func (in *installer) grantsRights() bool {
 	for _, role := range slices.Concat(in.ofKind("ClusterRole"), in.ofKind("Role")) {
 		for _, rule := range rbac.Rules(role) {
-			mayWrite := func(resource string) bool { return rbac.Allows(rule, rbacv1.GroupName, resource, "create", "update", "patch") }
+			mayWrite := func(resource string) bool {
+				return rbac.Allows(rule, rbacv1.GroupName, resource, "create", "update", "patch")
+			}
 			if mayWrite("roles") || mayWrite("rolebindings") {
 				return true
 			}

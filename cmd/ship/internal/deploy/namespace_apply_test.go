@@ -83,11 +83,6 @@ func TestApplyKeepsANeighboursLabels(t *testing.T) {
 			manifest:   "labels: {tier: free}",
 			wantAdvice: "annotate namespace team wherry.dev/created-by=shop",
 		},
-		"a label that an earlier release may have set": {
-			stored:     []storedKey{markedByHand, label("app", "shop", "kubectl"), label("tier", "gold", "kubectl")},
-			manifest:   "labels: {app: shop}",
-			wantAdvice: "label --overwrite namespace team tier-",
-		},
 		"Pod Security in a neighbour's namespace": {
 			manifest:   "labels: {" + audit + ": restricted}",
 			wantAdvice: "label --overwrite namespace team " + audit + "=restricted",

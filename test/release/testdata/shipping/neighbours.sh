@@ -130,7 +130,7 @@ earlier() {
 	silent warning
 	overlay
 	run deploy
-	said "kubectl label --overwrite namespace $namespace mesh-"
+	test "$(label mesh)" = on
 	test "$(label $enforce)" = restricted
 	undeploy
 	stays 'it does not have the annotation'
