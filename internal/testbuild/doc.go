@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package testbuild lets package operatortest run an operator that has no flags for its addresses.
+// Package testbuild lets package operatortest run an operator whatever flags it has.
 //
 // Package operatortest builds the operator with [Tag] and passes it [Settings] through the
 // environment. In that binary, the settings override the options of the manager and the webhook

@@ -135,7 +135,7 @@ git -C third_party/wherry checkout --quiet %[2]s`, repoRoot(t), oldWherry))
 	project.mustPass(t)
 
 	shell(t, project.cache, `cd wherry/releases/*
-go version -m bin/manager | grep -F third_party/wherry
+go version -m bin/manager-local | grep -F third_party/wherry
 test -e third_party/wherry/test/operatortest/checks.go
 test ! -e third_party/wherry/test/operatortest/upgrade.go`)
 }

@@ -57,13 +57,14 @@ var buildMu sync.Mutex
 // mainPackage returns the operator's main package as an argument for the go command.
 func (b *Builder) mainPackage() string { return "./" + path.Dir(b.project.Layout.MainFile()) }
 
-// Build compiles the operator. Groups that the scheme is known to lack are
-// added through an overlay, so the project's source files do not change.
+// Build compiles the operator with the tag of package testbuild. Groups that the scheme is known to
+// lack are added through an overlay, so the project's source files do not change.
 func (b *Builder) Build(ctx context.Context) error {
 	buildMu.Lock()
 	defer buildMu.Unlock()
 
-	exe, args := executable{"manager", b.MissingGroups()}, []string{"build", "-buildvcs=false"}
+	// Leave bin/manager to make build, because a binary with the tag cannot run by itself.
+	exe, args := executable{"manager-local", b.MissingGroups()}, []string{"build", "-buildvcs=false"}
 	if len(exe.added) > 0 {
 		overlay, err := b.writeOverlay(exe.added)
 		if err != nil {
@@ -79,20 +80,20 @@ func (b *Builder) Build(ctx context.Context) error {
 		exe.file, args = "manager-with-coverage", append(args, flags...)
 	}
 
+	tags, err := testBuildFlag(ctx, b.project.Dir)
+	if err != nil {
+		return err
+	}
 	binDir := "bin"
-	if b.project.Layout.IsMigrated() {
-		flag, err := testBuildFlag(ctx, b.project.Dir)
-		if err != nil {
-			return err
-		}
-		binDir, args = b.tempDir, append(args, flag)
+	if b.project.Layout.IsMigrated {
+		binDir = b.tempDir
 	}
 	exe.file = filepath.Join(binDir, exe.file)
 	if runtime.GOOS == "windows" {
 		exe.file += ".exe"
 	}
 
-	if _, err := process.Output(ctx, b.project.Dir, "go", append(args, "-o", exe.file, b.mainPackage())...); err != nil {
+	if _, err := process.Output(ctx, b.project.Dir, "go", append(args, tags, "-o", exe.file, b.mainPackage())...); err != nil {
 		return explainBuild(err, exe)
 	}
 	b.executable = exe

@@ -42,14 +42,14 @@ func New(p *project.Project, options Options) (*Container, error) {
 var leaderElect = regexp.MustCompile(`^--?leader-elect(=|$)`)
 
 // CommandLine returns the arguments and environment variables of the operator's container, adapted
-// for a local process. certDir stands in for a migrated operator's certificate volumes. Ignored
-// variable sources are reported to log.
+// for a local process. certDir stands in for the operator's certificate volumes. Ignored variable
+// sources are reported to log.
 func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []string) {
 	env, values := c.environment(log)
 
-	// In a migrated project, the command can have a subcommand or flags after the binary.
+	// The command can have a subcommand or flags after the binary.
 	words := c.project.Pod.Container.Args
-	if command := c.project.Pod.Container.Command; c.project.Layout.IsMigrated() && len(command) > 1 {
+	if command := c.project.Pod.Container.Command; len(command) > 1 {
 		words = slices.Concat(command[1:], words)
 	}
 
@@ -64,12 +64,10 @@ func (c *Container) CommandLine(certDir string, log io.Writer) (args, env []stri
 		}
 	}
 
-	// kubebuilder's manifests pass the directories in which the pod mounts its certificates.
-	if c.project.Layout.IsMigrated() {
-		for _, mount := range c.project.CertificateMounts() {
-			args = replaceDirectory(args, mount, certDir)
-			env = replaceDirectory(env, mount, certDir)
-		}
+	// The manifests pass the directories in which the pod mounts its certificates.
+	for _, mount := range c.project.CertificateMounts() {
+		args = replaceDirectory(args, mount, certDir)
+		env = replaceDirectory(env, mount, certDir)
 	}
 	return append(args, c.options.Args...), env
 }

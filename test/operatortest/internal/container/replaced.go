@@ -57,9 +57,9 @@ func (c *Container) replaced() (all []replacement) {
 	_, values := c.environment(io.Discard)
 	for _, v := range c.project.Pod.Container.Env {
 		// Skip GOMEMLIMIT, which every project's manifest sets and many CI pods set for their own
-		// purposes, and KUBECONFIG, which cannot be overridden.
+		// purposes, and KUBECONFIG and HOME, which an operator under test does not inherit.
 		_, overridden := c.overrides[v.Name]
-		if overridden || v.ValueFrom != nil || v.Name == "GOMEMLIMIT" || v.Name == "KUBECONFIG" {
+		if overridden || v.ValueFrom != nil || slices.Contains([]string{"GOMEMLIMIT", "KUBECONFIG", "HOME"}, v.Name) {
 			continue
 		}
 

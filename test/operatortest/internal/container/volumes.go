@@ -30,7 +30,7 @@ func replaceDirectory(words []string, from, to string) []string {
 // VolumeHint returns advice for a migrated operator that exited or never became ready, possibly
 // because it needs a file from one of its volumes. For any other operator, it returns "".
 func (c *Container) VolumeHint() string {
-	if !c.project.Layout.IsMigrated() {
+	if !c.project.Layout.IsMigrated {
 		return ""
 	}
 

@@ -36,7 +36,7 @@ func TestCertificateAtAFixedPath(t *testing.T) {
   volumes: [{name: a, secret: {secretName: a}}, {name: b, secret: {secretName: b}}]}}}}`
 	p, err := project.Parse(t.TempDir(), []byte(manifests))
 	harness.Must(t, err)
-	p.Layout.MigratedMain = "main.go"
+	p.Layout.IsMigrated = true
 	p.HasOwnCA = true
 	local, err := New(p, Options{})
 	harness.Must(t, err)

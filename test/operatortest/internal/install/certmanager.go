@@ -54,7 +54,7 @@ func (i *Installer) injectRequestedCA(object *unstructured.Unstructured) error {
 	certificate := project.FindCertificate(i.project.Objects, certificateName)
 	if certificate == nil {
 		// A leftover annotation does no harm if the API server never calls these webhooks.
-		if len(i.project.CalledHooks(object)) == 0 {
+		if len(project.CalledHooks(object)) == 0 {
 			return nil
 		}
 		return fmt.Errorf("its annotation %s refers to the Certificate %s, which is not in the manifests: see config/cert-manager",
@@ -83,25 +83,13 @@ func (i *Installer) ensureWebhookCertificate(certificate *unstructured.Unstructu
 			certificate.GetNamespace(), certificate.GetName())
 	}
 
-	i.hasIssuedForWebhooks = true
 	return i.writeCertificate(hosts)
 }
 
-// HasIssuedCertificate reports whether Install has issued the webhooks' certificate in place of
-// cert-manager. If so, the operator must serve the files in CertDir.
-func (i *Installer) HasIssuedCertificate() bool {
-	return i.hasIssuedForWebhooks
-}
-
 // ensureMountedCertificate writes a certificate if the operator's pod mounts one that no webhook
-// has requested. An operator migrated from controller-runtime may need the files for another
-// server, such as its metrics server.
+// has requested. The operator may need the files for another server, such as its metrics server.
 func (i *Installer) ensureMountedCertificate() error {
-	if i.writtenChain != nil {
-		return nil
-	}
-	readsCertificate := i.project.Layout.IsMigrated() && len(i.project.CertificateMounts()) > 0
-	if !readsCertificate {
+	if i.writtenChain != nil || len(i.project.CertificateMounts()) == 0 {
 		return nil
 	}
 

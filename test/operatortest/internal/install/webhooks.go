@@ -26,7 +26,7 @@ type Webhook struct {
 func (i *Installer) Webhooks(ctx context.Context) ([]Webhook, error) {
 	var all []Webhook
 	for _, object := range i.project.Objects {
-		if len(i.project.CalledHooks(object)) == 0 {
+		if len(project.CalledHooks(object)) == 0 {
 			continue
 		}
 

@@ -8,21 +8,19 @@ import "cmp"
 // A Layout determines which files and make targets the advice for a project refers to. The zero
 // value is the layout that wherry new generates.
 type Layout struct {
-	// MigratedMain is the slash-separated path of the file with func main, relative to the project. It
-	// is set only for a project that was written for controller-runtime and uses kubebuilder's
-	// Makefile.
-	MigratedMain string
+	// IsMigrated is true if the project does not come from wherry new, and so probably has
+	// kubebuilder's Makefile.
+	IsMigrated bool
+	// Main is the slash-separated path of the file with func main, relative to the project.
+	Main string
 }
 
-// IsMigrated reports whether the project was written for controller-runtime.
-func (l Layout) IsMigrated() bool { return l.MigratedMain != "" }
-
 // MainFile returns the file with the operator's func main.
-func (l Layout) MainFile() string { return cmp.Or(l.MigratedMain, "cmd/main.go") }
+func (l Layout) MainFile() string { return cmp.Or(l.Main, "cmd/main.go") }
 
 // Generate returns the command that generates the project's CRDs and roles from its markers.
 func (l Layout) Generate() string {
-	if l.IsMigrated() {
+	if l.IsMigrated {
 		return "make manifests" // kubebuilder's make generate writes only Go code
 	}
 	return "make generate"
@@ -30,7 +28,7 @@ func (l Layout) Generate() string {
 
 // heading returns the text that a List prints above the entries of a section.
 func (l Layout) heading(s section) string {
-	if !l.IsMigrated() {
+	if !l.IsMigrated {
 		return headings[s]
 	}
 

@@ -81,7 +81,7 @@ func TestDescriptionKeepsTheNameThatRestrictsIt(t *testing.T) {
 		{Verb: "get", Resource: "serviceaccounts", Namespace: OwnNamespace, Name: "deployer"},
 	}
 
-	advice := sampleProject.Permissions(forbidden, Install{HasClusterRole: true, Layout: Layout{MigratedMain: "main.go"}})
+	advice := sampleProject.Permissions(forbidden, Install{HasClusterRole: true, Layout: Layout{IsMigrated: true, Main: "main.go"}})
 
 	expect.Equal(t, "advice", strings.Split(linesToPaste(advice), "\n"), []string{
 		"serviceaccounts in the operator's namespace: get",

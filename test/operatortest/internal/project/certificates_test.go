@@ -74,7 +74,7 @@ func TestWhereTheCAComesFrom(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := newStubProject(t, projectFiles{"main.go": mainWithManager, "rendered.yaml": operatorWithService + tc.manifests})
 
-			p, err := Read(t.Context(), dir)
+			p, err := Read(t.Context(), dir, Options{})
 
 			if tc.wantErr != "" {
 				expect.Contains(t, "error", fmt.Sprint(err), tc.wantErr)

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package project reads an operator's project: its manifests, its prerequisites, the operator's pod
-// and its main package. It decides whether the project counts as migrated from controller-runtime.
+// and its main package.
 //
 // It runs make, kustomize and the go command, and needs no cluster.
 package project

@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
@@ -29,14 +28,14 @@ const (
 // A goPackage is an entry in the output of go list.
 type goPackage struct {
 	Name, ImportPath, Dir string
-	Standard              bool
 	GoFiles               []string
 	Deps                  []string // the import paths of all dependencies, including indirect ones
+	DepsErrors            []struct{ Err string }
 }
 
 // listPackages runs go list with args in dir. It also returns packages that do not compile.
 func listPackages(ctx context.Context, dir string, args ...string) ([]*goPackage, error) {
-	list := []string{"list", "-buildvcs=false", "-e", "-json=Name,ImportPath,Dir,Standard,GoFiles,Deps"}
+	list := []string{"list", "-buildvcs=false", "-e", "-json=Name,ImportPath,Dir,GoFiles,Deps,DepsErrors"}
 	text, err := process.Output(ctx, dir, "go", append(list, args...)...)
 	if err != nil {
 		return nil, err
@@ -65,8 +64,6 @@ func ownPackages(ctx context.Context, dir string) ([]*goPackage, error) {
 
 func (p *goPackage) isMain() bool { return p.Name == "main" }
 
-func (p *goPackage) isIn(dir string) bool { return isSameDir(p.Dir, dir) }
-
 // isSameDir reports whether two paths lead to the same directory.
 func isSameDir(a, b string) bool {
 	infoA, errA := os.Stat(filepath.Clean(a))
@@ -75,14 +72,6 @@ func isSameDir(a, b string) bool {
 }
 
 func (p *goPackage) dependsOn(importPath string) bool { return slices.Contains(p.Deps, importPath) }
-
-// isFramework reports whether the package belongs to Go, Kubernetes, controller-runtime, Wherry or
-// a flag library. The search for the operator's flags skips these packages, because their source
-// mentions flag names without defining them for the program.
-func (p *goPackage) isFramework() bool {
-	hasPrefix := func(prefix string) bool { return strings.HasPrefix(p.ImportPath+"/", prefix+"/") }
-	return p.Standard || slices.ContainsFunc([]string{"k8s.io", controllerRuntime, wherry, "github.com/spf13"}, hasPrefix)
-}
 
 // sourceOf returns the concatenated source of the packages, skipping unreadable files.
 func sourceOf(packages []*goPackage) string {
@@ -96,61 +85,6 @@ func sourceOf(packages []*goPackage) string {
 	return all.String()
 }
 
-// findFile returns the name of the package's first file that matches, or "". It skips files with
-// syntax errors, which the build reports.
-func (p *goPackage) findFile(matches func(*ast.File) bool) string {
-	for _, name := range p.GoFiles {
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
-		if err == nil && matches(file) {
-			return name
-		}
-	}
-	return ""
-}
-
-// declaresMain reports whether file declares func main.
-func declaresMain(file *ast.File) bool { return slices.Contains(declaredNames(file), "main") }
-
-// managerConstructors maps import paths to their function that creates a manager.
-var managerConstructors = map[string]struct{ packageName, function string }{
-	controllerRuntime:                  {"controllerruntime", "NewManager"},
-	controllerRuntime + "/pkg/manager": {"manager", "New"},
-	wherry:                             {"wherry", "NewManager"},
-	wherry + "/manager":                {"manager", "New"},
-}
-
-// createsManager reports whether file refers to one of managerConstructors.
-func createsManager(file *ast.File) bool { return countManagers(file) > 0 }
-
-// countManagers returns how many times file refers to one of managerConstructors.
-func countManagers(file *ast.File) (count int) {
-	for _, spec := range file.Imports {
-		path, _ := strconv.Unquote(spec.Path.Value) // the parser has checked the quotes
-		constructor, found := managerConstructors[path]
-		if spec.Name != nil {
-			constructor.packageName = spec.Name.Name
-		}
-		if found {
-			count += countReferences(file, constructor.packageName, constructor.function)
-		}
-	}
-	return count
-}
-
-// countReferences counts the occurrences of packageName.name in file.
-func countReferences(file *ast.File, packageName, name string) (count int) {
-	for node := range ast.Preorder(file) {
-		selector, isSelector := node.(*ast.SelectorExpr)
-		if !isSelector || selector.Sel.Name != name {
-			continue
-		}
-		if qualifier, isName := selector.X.(*ast.Ident); isName && qualifier.Name == packageName {
-			count++
-		}
-	}
-	return count
-}
-
 // DeclaredNames returns the names of the functions and variables in a package that the project
 // imports. Unlike go doc, it needs no module beyond those of the build, and so no network.
 func (p *Project) DeclaredNames(ctx context.Context, importPath string) ([]string, error) {
@@ -162,18 +96,23 @@ func (p *Project) DeclaredNames(ctx context.Context, importPath string) ([]strin
 	var names []string
 	for _, listed := range packages {
 		for _, name := range listed.GoFiles {
-			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(listed.Dir, name), nil, parser.SkipObjectResolution)
+			declared, err := listed.declaredIn(name)
 			if err != nil {
 				return nil, err
 			}
-			names = append(names, declaredNames(file)...)
+			names = append(names, declared...)
 		}
 	}
 	return names, nil
 }
 
-// declaredNames returns the names of the functions and variables at the top level of file.
-func declaredNames(file *ast.File) []string {
+// declaredIn returns the names of the functions and variables at the top level of one of p's files.
+func (p *goPackage) declaredIn(name string) ([]string, error) {
+	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+	if err != nil {
+		return nil, err
+	}
+
 	var names []string
 	ast.Inspect(file, func(node ast.Node) bool {
 		switch node := node.(type) {
@@ -190,5 +129,5 @@ func declaredNames(file *ast.File) []string {
 		}
 		return true
 	})
-	return names
+	return names, nil
 }

@@ -5,14 +5,15 @@ package project
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/wherry-dev/wherry/internal/yamlstream"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/validation"
 )
 
 // NamespaceOf returns the namespace in which object is installed, if its kind is namespaced.
@@ -27,88 +28,57 @@ func (p *Project) NamespaceOf(object *unstructured.Unstructured) string {
 // chart's usual labels, which survive a filter that drops comments.
 var helmOutput = regexp.MustCompile(`(?m)^# Source: |helm\.sh/chart|managed-by: "?Helm`)
 
-// releaseNamespace returns the namespace for objects that specify none. Many charts leave the
-// choice to helm install, which takes it from a flag or from the user's kubeconfig. helmNamespace
-// is the value of that flag in the make render recipe, or "" if there is none.
-func releaseNamespace(objects []*unstructured.Unstructured, container string, rendered rendering, helmNamespace string) string {
-	if helmNamespace != "" && !isOutsideChart(rendered.text, container) {
-		return helmNamespace
-	}
-
-	// config/default is not a chart, so a guess could only hide a mistake there.
-	if rendered.source != defaultOverlay {
-		if namespace, ok := guessNamespace(objects, container, rendered.text); ok {
-			return namespace
-		}
-	}
-	return metav1.NamespaceDefault // as with kubectl
-}
-
-// guessNamespace infers the namespace for which the manifests were rendered. Even a chart that
-// leaves metadata.namespace empty must spell the namespace out in some places, such as the subjects
-// of a role binding. guessNamespace looks at the operator's workload first, and then at those
-// subjects.
-func guessNamespace(objects []*unstructured.Unstructured, container string, manifests []byte) (namespace string, ok bool) {
-	pod, found := findOperatorPod(objects, container)
-	if !found {
-		return "", false
-	}
-
-	if pod.Namespace != "" {
-		// A pod's ServiceAccount must be in the pod's namespace, so one without a namespace is
-		// meant to be installed there.
-		isAccountWithoutNamespace := func(object *unstructured.Unstructured) bool {
-			return object.GetKind() == rbacv1.ServiceAccountKind && object.GetName() == pod.Account && object.GetNamespace() == ""
-		}
-		if helmOutput.Match(manifests) || slices.ContainsFunc(objects, isAccountWithoutNamespace) {
-			return pod.Namespace, true
-		}
-		return "", false
-	}
-
-	bound := boundNamespaces(objects, pod.Account)
-	if len(bound) == 0 || slices.Contains(bound, metav1.NamespaceDefault) {
-		return "", false
-	}
-	return bound[0], true
-}
-
-// isOutsideChart reports whether text contains Helm output, but the workload with the operator's
-// container comes from elsewhere. The chart is then just a dependency, with its own namespace.
-func isOutsideChart(text []byte, container string) bool {
-	if !helmOutput.Match(text) {
-		return false
-	}
-
-	documents, _ := yamlstream.Split(text) // migratedObjects reports invalid manifests
-	return slices.ContainsFunc(documents, func(document []byte) bool {
-		objects, _ := decode(document)
-		_, found := findOperatorPod(objects, container)
-		return found && !helmOutput.Match(document)
+// placeInNamespace sets p.ReleaseNamespace, and gives it to the objects that are looked up by
+// namespace before the cluster runs. The rest are left to package install, which can ask the cluster
+// whether a kind is namespaced. chosen is Options.Namespace.
+//
+// Many charts leave the namespace to helm install, but must still spell it out in some places. In
+// other manifests, a namespace that only some objects have may be a mistake.
+func (p *Project) placeInNamespace(chosen string, isChart bool) error {
+	named := p.namespacesOfOperator()
+	unplaced := slices.IndexFunc(p.Objects, func(object *unstructured.Unstructured) bool {
+		kinds := []string{"Deployment", "DaemonSet", "ServiceAccount", "Role", "RoleBinding"}
+		return object.GetNamespace() == "" && slices.Contains(kinds, object.GetKind())
 	})
+
+	switch {
+	case chosen != "":
+		if problems := validation.IsDNS1123Label(chosen); len(problems) > 0 {
+			return fmt.Errorf("the Namespace %q in operatortest.Options is invalid: %s", chosen, problems[0])
+		}
+		p.ReleaseNamespace = chosen
+	case isChart && len(named) == 1:
+		p.ReleaseNamespace = named[0]
+	case unplaced < 0 || len(named) == 0 || slices.Equal(named, []string{metav1.NamespaceDefault}):
+		p.ReleaseNamespace = metav1.NamespaceDefault // as with kubectl
+	default:
+		return fmt.Errorf("%s has no namespace, but other manifests expect the operator in %q: give it one, "+
+			"or set Namespace in operatortest.Options to the namespace in which you install", Describe(p.Objects[unplaced]), named)
+	}
+
+	p.Pod.Namespace = cmp.Or(p.Pod.Namespace, p.ReleaseNamespace)
+	for _, object := range p.Objects {
+		if slices.Contains([]string{"Deployment", "DaemonSet", "Service", "Certificate"}, object.GetKind()) {
+			object.SetNamespace(p.NamespaceOf(object))
+		}
+	}
+	return nil
 }
 
-// boundNamespaces returns the namespaces in which the role bindings expect the named ServiceAccount.
-func boundNamespaces(objects []*unstructured.Unstructured, account string) []string {
-	var namespaces []string
-	for _, object := range objects {
+// namespacesOfOperator returns the namespace of the operator's workload or, if it has none, those in
+// which role bindings expect its ServiceAccount.
+func (p *Project) namespacesOfOperator() []string {
+	if p.Pod.Namespace != "" {
+		return []string{p.Pod.Namespace}
+	}
+
+	namespaces := sets.New[string]()
+	for _, object := range p.Objects {
 		for _, subject := range As[rbacv1.RoleBinding](object).Subjects { // a ClusterRoleBinding has the same field
-			if subject.Kind == rbacv1.ServiceAccountKind && subject.Name == account && subject.Namespace != "" {
-				namespaces = append(namespaces, subject.Namespace)
+			if subject.Kind == rbacv1.ServiceAccountKind && subject.Name == p.Pod.Account && subject.Namespace != "" {
+				namespaces.Insert(subject.Namespace)
 			}
 		}
 	}
-	return namespaces
-}
-
-// setNamespaces sets the namespace of the objects that are looked up by namespace before the
-// cluster runs. The rest are left to package install, which can ask the cluster whether a kind is
-// namespaced.
-func setNamespaces(objects []*unstructured.Unstructured, namespace string) {
-	for _, object := range objects {
-		isLookedUp := slices.Contains([]string{"Deployment", "DaemonSet", "Service", "Certificate"}, object.GetKind())
-		if isLookedUp && object.GetNamespace() == "" {
-			object.SetNamespace(namespace)
-		}
-	}
+	return sets.List(namespaces)
 }

@@ -37,7 +37,7 @@ func (p *Project) WithoutSourceOfCA() []string {
 
 	var descriptions []string
 	for _, object := range p.Objects {
-		if slices.ContainsFunc(p.CalledHooks(object), lacksCABundle) && !p.asksForCA(object) && !p.hasInjector(object) {
+		if slices.ContainsFunc(CalledHooks(object), lacksCABundle) && !p.asksForCA(object) && !p.hasInjector(object) {
 			descriptions = append(descriptions, Describe(object))
 		}
 	}

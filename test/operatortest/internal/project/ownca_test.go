@@ -75,7 +75,7 @@ func TestWithoutSourceOfCA(t *testing.T) {
 			"test/prerequisites/a.yaml": tc.prerequisites,
 		})
 
-		p, err := Read(t.Context(), dir)
+		p, err := Read(t.Context(), dir, Options{})
 
 		harness.Must(t, err)
 		expect.Equal(t, name, strings.Join(p.WithoutSourceOfCA(), ", "), tc.want)

@@ -4,13 +4,10 @@
 package project
 
 import (
-	"cmp"
-	"fmt"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/wherry-dev/wherry/internal/manifest/workload"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
@@ -32,18 +29,15 @@ type Project struct {
 	// HasOwnCA is true if a migrated project has webhooks but does not use cert-manager. Their CA may
 	// come from a chart, a Job, OLM, or the operator itself.
 	HasOwnCA bool
-	// HasSeveralManagers is true if a migrated operator creates a manager in more than one place.
-	HasSeveralManagers bool
-	// Source describes where a migrated project's manifests come from, such as "make render".
+	// Source describes where the manifests come from, such as "make render".
 	Source string
-	// ReleaseNamespace is the namespace for the objects that a migrated project ships without one.
+	// Warning says why Source may not be what the user expects, or is "".
+	Warning string
+	// ReleaseNamespace is the namespace for the objects that the project ships without one.
 	ReleaseNamespace string
 
-	sourceWarning       string   // why Source may not be what the user expects, or ""
-	isChart             bool     // the manifests look like the output of helm template
-	allowsUncalledHooks bool     // see CalledHooks
-	certificateSecrets  []string // the names of the Secrets that cert-manager would write
-	prerequisiteFiles   map[*unstructured.Unstructured]string
+	certificateSecrets []string // the names of the Secrets that cert-manager would write
+	prerequisiteFiles  map[*unstructured.Unstructured]string
 }
 
 // PrerequisiteFile returns the file in test/prerequisites that object comes from. It returns "" for
@@ -63,48 +57,6 @@ func (p *Project) Clone() *Project {
 		clone.prerequisiteFiles[copied] = p.prerequisiteFiles[object]
 	}
 	return &clone
-}
-
-// Parse returns the project in dir, given the output of its make render. The project must have the
-// layout that wherry new writes.
-func Parse(dir string, text []byte) (*Project, error) {
-	prerequisites, err := readPrerequisites(dir)
-	if err != nil {
-		return nil, err
-	}
-	objects, err := decode(text)
-	if err != nil {
-		return nil, err
-	}
-
-	p, err := newProject(dir, objects, workload.Manager, prerequisites)
-	if err != nil {
-		return nil, err
-	}
-	return p, cmp.Or(p.findServices(), p.checkDaemonSetFlags())
-}
-
-// newProject finds the operator in objects by the name of its container, and adds the
-// prerequisites.
-func newProject(dir string, objects []*unstructured.Unstructured, container string, prerequisites []prerequisite) (*Project, error) {
-	// Don't search the prerequisites, which may include the Deployment of another operator.
-	pod, found := findOperatorPod(objects, container)
-	if !found {
-		return nil, fmt.Errorf("the manifests have no valid Deployment or DaemonSet with a container %q: see make render", container)
-	}
-
-	p := &Project{
-		Dir:                dir,
-		Objects:            objects,
-		Pod:                pod,
-		certificateSecrets: certificateSecrets(objects),
-		prerequisiteFiles:  map[*unstructured.Unstructured]string{},
-	}
-	for _, extra := range prerequisites {
-		p.Objects = append(p.Objects, extra.object)
-		p.prerequisiteFiles[extra.object] = extra.file
-	}
-	return p, nil
 }
 
 // Summary returns the facts about the manifests that package missing needs for its RBAC advice.

@@ -24,12 +24,7 @@ type projectFiles map[string]string
 const (
 	mainWithManager = `package main; import ctrl "sigs.k8s.io/controller-runtime"; func main() { ctrl.NewManager() }`
 	mainOfTool      = `package main; import _ "sigs.k8s.io/controller-runtime"; func main() {}`
-	usualFlags      = `; var _ = []string{"health-probe-bind-address", "metrics-bind-address"}`
-	flagNames       = usualFlags + `; var _ = []string{"webhook-host", "webhook-port", "metrics-secure"}`
-	structOfFlags   = "package main; type cli struct{ " +
-		"WebhookHost, WebhookPort, HealthProbeBindAddress, MetricsBindAddress, MetricsSecure string }"
-	renderRule    = "render:\n\t@cat rendered.yaml\n"
-	computedFlags = `; var _ = []string{server + "-bind-address", "webhook-" + key, fmt.Sprintf("%s-secure", server)}`
+	renderRule      = "render:\n\t@cat rendered.yaml\n"
 )
 
 // inOwnNamespace is the operator's Deployment in the namespace "own".
@@ -46,17 +41,15 @@ func newStubProject(t *testing.T, changes projectFiles) string {
 	t.Helper()
 	files := projectFiles{
 		"go.mod": "module example.org/op\ngo 1.26\n" +
-			"require (\n" + controllerRuntime + " v0.0.0\n" + wherry + " v0.0.0\nexample.org/library v0.0.0\n)\n" +
+			"require (\n" + controllerRuntime + " v0.0.0\n" + wherry + " v0.0.0\n)\n" +
 			"replace " + controllerRuntime + " => ./stubs/runtime\n" +
-			"replace " + wherry + " => ./stubs/wherry\n" +
-			"replace example.org/library => ./stubs/library\n",
+			"replace " + wherry + " => ./stubs/wherry\n",
 		"stubs/runtime/go.mod":                 "module " + controllerRuntime,
 		"stubs/runtime/x.go":                   `package controllerruntime; import _ "` + controllerRuntime + `/pkg/manager"`,
 		"stubs/runtime/pkg/manager/x.go":       `package manager; import _ "` + wherry + `/manager"`,
 		"stubs/wherry/go.mod":                  "module " + wherry,
 		"stubs/wherry/manager/x.go":            `package manager; import _ "` + wherry + `/internal/testbuild"`,
 		"stubs/wherry/internal/testbuild/x.go": "package testbuild",
-		"stubs/library/go.mod":                 "module example.org/library",
 		"Makefile":                             "manifests:\n",
 		"bin/kustomize":                        "#!/bin/sh\ncat rendered.yaml\n",
 		"config/default/kustomization.yaml":    "resources: []",
@@ -75,206 +68,85 @@ func newStubProject(t *testing.T, changes projectFiles) string {
 	return dir
 }
 
-// A project that takes the flags for its addresses is run with them, as in earlier releases. In any
-// other project, the rehearsal finds the operator's main package.
-func TestHowAProjectIsRun(t *testing.T) {
+// The main package is the one in Options.Main, the only candidate, or the one that a convention names.
+func TestMainPackage(t *testing.T) {
 	t.Setenv("GOWORK", "") // one case has a go.work
-	const withFlags = ""   // the project does not count as migrated
-	for _, tc := range []struct {
-		name     string
-		files    projectFiles
-		wantMain string
+	for name, tc := range map[string]struct {
+		files               projectFiles
+		main, want, wantErr string
 	}{
-		{
-			name:     "render target and flags",
-			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithManager + flagNames},
-			wantMain: withFlags,
+		"cmd":         {files: projectFiles{"cmd/main.go": mainWithManager, "main.go": mainOfTool}, want: "cmd/main.go"},
+		"no Makefile": {files: projectFiles{"Makefile": "", "operator.go": mainWithManager}, want: "operator.go"},
+		"the only one with a manager": {
+			files: projectFiles{"cmd/main.go": "package main; func main() {}", "cmd/a/main.go": mainWithManager},
+			want:  "cmd/a/main.go",
 		},
-		{
-			name:     "render target in an included file",
-			files:    projectFiles{"Makefile": "include own.mk\n", "own.mk": renderRule, "cmd/main.go": mainWithManager + flagNames},
-			wantMain: withFlags,
-		},
-		{
-			name: "render target whose optional step has none",
+		"cmd as a module of a workspace": {
 			files: projectFiles{
-				"Makefile":       renderRule + "\t@$(MAKE) -s -C extra render || true\n",
-				"extra/Makefile": "other:\n",
-				"cmd/main.go":    mainWithManager + flagNames,
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "flags in a library",
-			files: projectFiles{
-				"Makefile":           renderRule,
-				"cmd/main.go":        mainWithManager,
-				"cmd/flags.go":       `package main; import _ "example.org/library"`,
-				"stubs/library/x.go": "package library" + flagNames,
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "flags, but not migrated",
-			files: projectFiles{
-				"Makefile":                       renderRule,
-				"cmd/main.go":                    mainWithManager + flagNames,
-				"stubs/runtime/pkg/manager/x.go": "package manager",
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "scaffold whose flags have computed names",
-			files: projectFiles{
-				"Makefile":            renderRule,
-				"hack/scaffold.txtar": "packed",
-				"cmd/main.go":         `package main; import _ "` + wherry + `/manager"; func main() {}`,
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "flags with computed names, and webhooks without cert-manager",
-			files: projectFiles{
-				"Makefile":      renderRule,
-				"cmd/main.go":   mainWithManager + computedFlags,
-				"rendered.yaml": operatorWithService + webhookWith(""),
-			},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name: "flags with computed names, but not migrated",
-			files: projectFiles{
-				"Makefile":                       renderRule,
-				"cmd/main.go":                    mainWithManager + computedFlags,
-				"stubs/runtime/pkg/manager/x.go": "package manager",
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "flags with computed names, and an older Wherry",
-			files: projectFiles{
-				"Makefile":                  renderRule,
-				"cmd/main.go":               mainWithManager + computedFlags,
-				"stubs/wherry/manager/x.go": "package manager",
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "cmd as a module of a workspace",
-			files: projectFiles{
-				"Makefile":     renderRule,
 				"go.work":      "go 1.26\nuse .\nuse ./cmd\n",
 				"api/types.go": "package api",
 				"cmd/go.mod":   "module example.org/op/cmd\ngo 1.26\n",
 				"cmd/main.go":  mainWithManager,
-				"cmd/flags.go": "package main" + flagNames,
 			},
-			wantMain: withFlags,
+			want: "cmd/main.go",
 		},
-		{
-			name: "flags from the fields of a struct",
-			files: projectFiles{
-				"Makefile":    renderRule,
-				"cmd/main.go": mainWithManager,
-				"cmd/cli.go":  structOfFlags,
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "flags from the fields of a struct, of which one is logged",
-			files: projectFiles{
-				"Makefile":    renderRule,
-				"cmd/main.go": mainWithManager + `; func init() { log.Info("starting", "health-probe-bind-address", address) }`,
-				"cmd/cli.go":  structOfFlags,
-			},
-			wantMain: withFlags,
-		},
-		{
-			name: "kubebuilder's flags, and settings for the webhooks",
-			files: projectFiles{
-				"Makefile":        renderRule,
-				"cmd/main.go":     mainWithManager + usualFlags + `; var _ = "metrics-secure"`,
-				"cmd/flags.go":    `package main; func init() { flag.StringVar(&probeAddr, "health-probe-bind-address", ":8081", "") }`,
-				"cmd/settings.go": "package main; type settings struct{ WebhookHost, WebhookPort string }",
-			},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name:     "main that ignores unknown flags",
-			files:    projectFiles{"Makefile": renderRule, "cmd/main.go": mainWithManager + usualFlags + "; var UnknownFlags = true"},
-			wantMain: withFlags,
-		},
-		{
-			name: "library that only mentions unknown flags",
-			files: projectFiles{
-				"Makefile":           renderRule,
-				"cmd/main.go":        mainWithManager + usualFlags,
-				"cmd/library.go":     `package main; import _ "example.org/library"`,
-				"stubs/library/x.go": "package library; var UnknownFlags = true",
-			},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name:     "render target, and no package to read",
-			files:    projectFiles{"Makefile": renderRule},
-			wantMain: withFlags,
-		},
-		{
-			name:     "render target, and a go.mod that go list rejects",
-			files:    projectFiles{"Makefile": renderRule, "go.mod": "invalid", "cmd/main.go": mainWithManager},
-			wantMain: withFlags,
-		},
-		{
-			name:     "script from which make would build a file named render",
-			files:    projectFiles{"render.sh": "true", "cmd/main.go": mainWithManager + flagNames},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name:     "flags without a render target",
-			files:    projectFiles{"cmd/main.go": mainWithManager + flagNames},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name:     "render target without flags",
-			files:    projectFiles{"Makefile": renderRule, "config/default/kustomization.yaml": "", "cmd/main.go": mainWithManager},
-			wantMain: "cmd/main.go",
-		},
-		{
-			name:     "no Makefile, and main in the root",
-			files:    projectFiles{"Makefile": "", "operator.go": mainWithManager},
-			wantMain: "operator.go",
-		},
-		{
-			name:     "Makefile with a rule for any target",
-			files:    projectFiles{"Makefile": "%:\n\t@true\n", "main.go": mainWithManager},
-			wantMain: "main.go",
-		},
-		{
-			name: "manager in another package, and a tool in cmd",
+		"named by the command": {
 			files: projectFiles{
 				"cmd/main.go":          mainOfTool,
-				"cmd/operator/main.go": `package main; import _ "example.org/op/run"; func main() {}`,
-				"run/run.go":           `package run; import m "sigs.k8s.io/controller-runtime/pkg/manager"; var _ = m.New`,
-			},
-			wantMain: "cmd/operator/main.go",
-		},
-		{
-			name: "two managers, of which the container names one",
-			files: projectFiles{
-				"cmd/agent/main.go":    mainWithManager,
 				"cmd/operator/main.go": mainWithManager,
 				"rendered.yaml":        deploymentWith("{name: manager, command: [/bin/operator]}"),
 			},
-			wantMain: "cmd/operator/main.go",
+			want: "cmd/operator/main.go",
+		},
+		"named like the container": {
+			files: projectFiles{"cmd/cli/main.go": mainOfTool, "cmd/manager/main.go": mainWithManager},
+			want:  "cmd/manager/main.go",
+		},
+		"ambiguous": {
+			files:   projectFiles{"cmd/a/main.go": mainWithManager, "cmd/b/main.go": mainOfTool},
+			wantErr: `set Main in operatortest.Options to one of ["./cmd/a" "./cmd/b"]`,
+		},
+		"option": {
+			files: projectFiles{"cmd/main.go": mainOfTool, "cmd/a/a.go": mainWithManager},
+			main:  "./cmd/a", want: "cmd/a/a.go",
+		},
+		"misspelt option": {files: projectFiles{"main.go": mainWithManager}, main: "cmd/b", wantErr: "set Main in operatortest.Options"},
+		"missing module": {
+			files:   projectFiles{"main.go": `package main; import _ "example.org/op/absent"`},
+			wantErr: "example.org/op/absent",
 		},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			m, err := Read(t.Context(), newStubProject(t, tc.files))
+		t.Run(name, func(t *testing.T) {
+			p, err := Read(t.Context(), newStubProject(t, tc.files), Options{Main: tc.main})
 
+			if tc.wantErr != "" {
+				expect.Contains(t, "error", fmt.Sprint(err), tc.wantErr)
+				return
+			}
 			harness.Must(t, err)
-			expect.Equal(t, "main file of a migrated project", m.Layout.MigratedMain, tc.wantMain)
+			expect.Equal(t, "main file", p.Layout.Main, tc.want)
 		})
 	}
+}
+
+// Only the files of wherry new make a project count as generated, whatever its targets and flags are.
+func TestLayout(t *testing.T) {
+	for file, wantMigrated := range map[string]bool{"hack/scaffold.txtar": false, "hack/make/update-webhooks.sh": false, "hack/a.sh": true} {
+		dir := newStubProject(t, projectFiles{file: "a", "Makefile": renderRule, "cmd/main.go": mainWithManager})
+
+		p, err := Read(t.Context(), dir, Options{})
+
+		harness.Must(t, err)
+		expect.Equal(t, "is migrated with "+file, p.Layout.IsMigrated, wantMigrated)
+	}
+}
+
+// The words of a wrapper are not passed to a generated operator, but its own flags are.
+func TestWrapperAroundTheOperator(t *testing.T) {
+	p, err := Parse(t.TempDir(), []byte(deploymentWith("{name: manager, command: [/tini, --, /manager, --leader-elect]}")))
+
+	harness.Must(t, err)
+	expect.Equal(t, "command", p.Pod.Container.Command, []string{"/manager", "--leader-elect"})
 }
 
 // One error has a list item for each obstacle, with its remedy.
@@ -298,14 +170,19 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 				"stubs/runtime/pkg/manager/x.go": "package manager",
 				"cmd/a/main.go":                  mainWithManager,
 				"cmd/b/main.go":                  mainWithManager,
-				"rendered.yaml":                  deploymentWith("{name: a}, {name: b}") + webhookWithoutItsCA,
+				"rendered.yaml":                  deploymentWith("{name: manager}") + webhookWithoutItsCA,
 			},
 			wantItems: []string{
-				"run wherry migrate",
-				"(example.org/op/cmd/a, example.org/op/cmd/b): move its main package to ./cmd",
 				"add the annotation cert-manager.io/inject-ca-from",
-				`containers ["a" "b"]: name its container "manager"`,
+				"calls the Service default/webhooks",
+				"run wherry migrate",
+				"set Main in operatortest.Options",
 			},
+		},
+		{
+			name:      "two containers",
+			files:     projectFiles{"main.go": mainWithManager, "rendered.yaml": deploymentWith("{name: a}, {name: b}")},
+			wantItems: []string{`containers ["a" "b"]: name its container "manager"`},
 		},
 		{
 			name:      "only a chart",
@@ -333,20 +210,6 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 			wantItems: []string{"whose command is the operator's binary"},
 		},
 		{
-			name: "render target and kubebuilder's flags, but not migrated",
-			files: projectFiles{
-				"Makefile":                       renderRule,
-				"cmd/main.go":                    mainWithManager + usualFlags + `; var _ = []string{"metrics-secure", "webhook-cert-path"}`,
-				"stubs/runtime/pkg/manager/x.go": "package manager",
-			},
-			wantItems: []string{"run wherry migrate"},
-		},
-		{
-			name:      "older Wherry",
-			files:     projectFiles{"main.go": mainWithManager, "stubs/wherry/manager/x.go": "package manager"},
-			wantItems: []string{"run wherry upgrade"},
-		},
-		{
 			name:      "invalid go.mod, prerequisite and manifests",
 			files:     projectFiles{"go.mod": "invalid", "test/prerequisites/a.yaml": "a: [", "rendered.yaml": "b: ["},
 			wantItems: []string{"a.yaml", "make render must print only the manifests", "go.mod"},
@@ -363,7 +226,7 @@ webhooks: [{name: a, clientConfig: {service: {namespace: default, name: webhooks
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			_, err := Read(t.Context(), newStubProject(t, tc.files))
+			_, err := Read(t.Context(), newStubProject(t, tc.files), Options{})
 
 			items := strings.Split(fmt.Sprint(err), "\n- ")[1:]
 			if len(items) != len(tc.wantItems) {
@@ -396,30 +259,5 @@ func TestContainerOfAMigratedOperator(t *testing.T) {
 
 		expect.ErrorIs(t, tc.name, err, nil)
 		expect.Equal(t, tc.name, got, tc.want)
-	}
-}
-
-// Only the operator's own program can have a second manager that is worth waiting for.
-func TestSeveralManagers(t *testing.T) {
-	for name, tc := range map[string]struct {
-		files projectFiles
-		want  bool
-	}{
-		"one":                 {files: projectFiles{"main.go": mainWithManager}},
-		"one in each program": {files: projectFiles{"main.go": mainWithManager, "agent/main.go": mainWithManager}},
-		"two in a file":       {files: projectFiles{"main.go": mainWithManager + "; var _ = ctrl.NewManager()"}, want: true},
-		"two packages": {
-			files: projectFiles{
-				"main.go":        mainWithManager,
-				"setup.go":       `package main; import _ "example.org/op/setup"`,
-				"setup/setup.go": `package setup; import "sigs.k8s.io/controller-runtime/pkg/manager"; var _ = manager.New()`,
-			},
-			want: true,
-		},
-	} {
-		p, err := Read(t.Context(), newStubProject(t, tc.files))
-
-		harness.Must(t, err)
-		expect.Equal(t, name, p.HasSeveralManagers, tc.want)
 	}
 }

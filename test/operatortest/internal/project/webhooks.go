@@ -46,11 +46,10 @@ func ServiceHooks(object *unstructured.Unstructured) (configs []admissionv1.Webh
 
 func hasServiceHooks(object *unstructured.Unstructured) bool { return len(ServiceHooks(object)) > 0 }
 
-// CalledHooks is like ServiceHooks, but in a migrated project it omits the conversion webhook of a
-// single-version CRD. The API server never calls that webhook, so it needs no Service or
-// certificate.
-func (p *Project) CalledHooks(object *unstructured.Unstructured) []admissionv1.WebhookClientConfig {
-	if p.allowsUncalledHooks && neverConverts(object) {
+// CalledHooks is like ServiceHooks, but omits the conversion webhook of a single-version CRD. The
+// API server never calls that webhook, so it needs no Service or certificate.
+func CalledHooks(object *unstructured.Unstructured) []admissionv1.WebhookClientConfig {
+	if neverConverts(object) {
 		return nil
 	}
 	return ServiceHooks(object)
@@ -81,7 +80,7 @@ func (p *Project) findServices() error {
 	}
 
 	for _, object := range p.Objects {
-		for _, hook := range p.CalledHooks(object) {
+		for _, hook := range CalledHooks(object) {
 			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(p.Services, service) {
 				if file := p.PrerequisiteFile(object); file != "" {
 					return fmt.Errorf("%s: %s calls the Service %s, which nothing serves in this cluster: remove the webhook from the file",
@@ -154,5 +153,5 @@ func (p *Project) customResources() (all []spelling.Resource) {
 
 // HasCalledHooks reports whether the API server may call the operator.
 func (p *Project) HasCalledHooks() bool {
-	return slices.ContainsFunc(p.Objects, func(object *unstructured.Unstructured) bool { return len(p.CalledHooks(object)) > 0 })
+	return slices.ContainsFunc(p.Objects, func(object *unstructured.Unstructured) bool { return len(CalledHooks(object)) > 0 })
 }

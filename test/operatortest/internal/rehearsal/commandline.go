@@ -4,7 +4,6 @@
 package rehearsal
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,34 +13,13 @@ import (
 )
 
 // localCommandLine returns the arguments of the operator's process, and the variables to add to its
-// inherited environment.
+// inherited environment. The addresses are among those variables, for package testbuild, so the
+// program needs no flags for them. kubeconfig is the path of the kubeconfig for the test's cluster.
 func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err error) {
-	if r.project.Layout.IsMigrated() {
-		return r.migratedCommandLine(kubeconfig)
+	webhookPort, err := strconv.Atoi(r.ports.webhooks)
+	if err != nil {
+		return nil, nil, err
 	}
-
-	args, env = r.container.CommandLine(r.certDir(), r.options.Log)
-	if r.installer.HasIssuedCertificate() {
-		args = append(args, "--webhook-cert-path="+r.certDir())
-	}
-
-	// The addresses come last, so that they override any in the container's arguments.
-	return slices.Concat(args, []string{
-		"--webhook-host=127.0.0.1",
-		"--webhook-port=" + r.ports.webhooks,
-		"--health-probe-bind-address=127.0.0.1:" + r.ports.probes,
-		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics,
-		"--metrics-secure=false",
-	}), env, nil
-}
-
-// migratedCommandLine is localCommandLine for a project that was migrated from controller-runtime.
-// Its program may lack the usual flags, so the addresses are passed in environment variables for
-// package testbuild. kubeconfig is the path of the kubeconfig for the test's cluster.
-func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, err error) {
-	args, containerEnv := r.container.CommandLine(r.certDir(), r.options.Log)
-
-	webhookPort, portErr := strconv.Atoi(r.ports.webhooks)
 	settings := testbuild.Settings{
 		Server:      r.Config.Host,
 		Namespace:   r.project.Pod.Namespace,
@@ -49,11 +27,18 @@ func (r *Rehearsal) migratedCommandLine(kubeconfig string) (args, env []string, 
 		ProbePort:   r.ports.probes,
 		MetricsPort: r.ports.metrics,
 		WebhookPort: webhookPort,
+		Interactive: r.options.Interactive,
 	}
-	hidingEnv, homeErr := r.hideOtherClusters(kubeconfig)
 
-	env = slices.Concat(hidingEnv, containerEnv, settings.Environment())
-	return args, env, errors.Join(portErr, homeErr)
+	var home []string
+	if !r.options.Interactive {
+		if home, err = r.hideOtherClusters(kubeconfig); err != nil {
+			return nil, nil, err
+		}
+	}
+
+	args, env = r.container.CommandLine(r.certDir(), r.options.Log)
+	return args, slices.Concat(home, env, settings.Environment()), nil
 }
 
 // hideOtherClusters keeps the operator away from the user's real clusters. It returns variables

@@ -53,7 +53,9 @@ func (r *Rehearsal) PathWarnings() string { return r.project.PathWarnings() }
 
 // PrunedFields returns the fields of scheme's types whose content the API server would drop. See
 // [project.Project.PrunedFields].
-func (r *Rehearsal) PrunedFields(scheme *runtime.Scheme) []string { return r.project.PrunedFields(scheme) }
+func (r *Rehearsal) PrunedFields(scheme *runtime.Scheme) []string {
+	return r.project.PrunedFields(scheme)
+}
 
 // MalformedWrites returns the operator's writes that the API server rejected as malformed. See
 // [audit.Recorder.MalformedWrites].

@@ -22,6 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
 // A migrated operator may replace the test's CA with its own while it gets ready. Its webhooks must
@@ -61,7 +62,7 @@ func TestStartsWithoutTheOperatorsOwnCertificate(t *testing.T) {
 func startWithStandInCA(t *testing.T, options Options) *Rehearsal {
 	t.Helper()
 	p := mustParse(t, renderExample(t))
-	p.Layout.MigratedMain = "cmd/main.go"
+	p.Layout.IsMigrated = true
 	p.HasOwnCA = true
 	options.Dir = exampleDir
 	options.Args = []string{"--webhook-cert-secret="}
@@ -95,7 +96,7 @@ func injectNewCA(t *testing.T, rehearsal *Rehearsal) (chain, key []byte) {
 	patch := fmt.Appendf(nil, `[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": %q}]`,
 		base64.StdEncoding.EncodeToString(chain))
 	for _, object := range rehearsal.project.Objects {
-		if len(rehearsal.project.CalledHooks(object)) > 0 {
+		if len(project.CalledHooks(object)) > 0 {
 			err := rehearsal.admin.Patch(t.Context(), object.DeepCopy(), client.RawPatch(types.JSONPatchType, patch))
 			expect.ErrorIs(t, "inject the CA into "+object.GetName(), err, nil)
 		}

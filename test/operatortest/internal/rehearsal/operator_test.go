@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,7 +20,6 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
-	"github.com/wherry-dev/wherry/test/operatortest/internal/process"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/project"
 )
 
@@ -55,7 +55,7 @@ func TestDaemonSetWithoutLeaderElection(t *testing.T) {
 
 	// Its node exists, and it knows the name.
 	harness.Must(t, admin.Get(t.Context(), client.ObjectKey{Name: project.SimulatedNode}, &corev1.Node{}))
-	_, env, err := rehearsal.localCommandLine("")
+	_, env, err := rehearsal.localCommandLine(filepath.Join(rehearsal.tempDir, "kubeconfig"))
 	harness.Must(t, err)
 	if !slices.Contains(env, "NODE="+project.SimulatedNode) {
 		t.Errorf("the operator's environment lacks NODE=%s", project.SimulatedNode)
@@ -104,11 +104,16 @@ func TestLeaderElectionFlags(t *testing.T) {
 		"renew-deadline=1m":  "LeaseDuration 15s must be greater than RenewDeadline 1m0s",
 		"retry-period=10s":   "RenewDeadline 10s must be greater than RetryPeriod 10s",
 	}
+	kubeconfig := filepath.Join(rehearsal.tempDir, "kubeconfig")
+	_, env, err := rehearsal.localCommandLine(kubeconfig)
+	harness.Must(t, err)
 	for flag, want := range errorByFlag {
-		_, err := process.Output(t.Context(), exampleDir, rehearsal.builder.File(),
-			"--kubeconfig="+filepath.Join(rehearsal.tempDir, "kubeconfig"), "--health-probe-bind-address=0",
-			"--leader-elect", "--leader-elect-namespace=default", "--leader-elect-"+flag)
-		wantErrorWith(t, err, want)
+		cmd := exec.CommandContext(t.Context(), rehearsal.builder.File(), "--kubeconfig="+kubeconfig, "--leader-elect", "--leader-elect-"+flag)
+		cmd.Dir, cmd.Env = exampleDir, env
+		output, err := cmd.CombinedOutput()
+
+		expect.Equal(t, flag+": has failed", err != nil, true)
+		expect.Contains(t, flag, string(output), want)
 	}
 
 	lease := leasesOf(t, rehearsal)[0]

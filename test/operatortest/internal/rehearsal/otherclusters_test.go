@@ -4,6 +4,7 @@
 package rehearsal
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,24 +34,40 @@ func TestVariablesOfOtherClusters(t *testing.T) {
 	fromConfigMap := &corev1.EnvVarSource{ConfigMapKeyRef: &corev1.ConfigMapKeySelector{Key: "host"}}
 
 	for name, tc := range map[string]struct {
-		migratedMain string
-		inOptions    []string
-		inManifests  []corev1.EnvVar
-		want         []string
+		inOptions   []string
+		inManifests []corev1.EnvVar
+		want        []string
 	}{
-		"new project":      {want: []string{unrelated}},
-		"migrated project": {migratedMain: "cmd/main.go", want: []string{unrelated}},
-		"valueFrom":        {inManifests: []corev1.EnvVar{{Name: "HELM_KUBETOKEN", ValueFrom: fromConfigMap}}, want: []string{unrelated}},
-		"Options.Env":      {inOptions: []string{"HELM_KUBETOKEN=marked-in-test"}, want: []string{"HELM_KUBETOKEN=marked-in-test", unrelated}},
+		"inherited":   {want: []string{unrelated}},
+		"valueFrom":   {inManifests: []corev1.EnvVar{{Name: "HELM_KUBETOKEN", ValueFrom: fromConfigMap}}, want: []string{unrelated}},
+		"Options.Env": {inOptions: []string{"HELM_KUBETOKEN=marked-in-test"}, want: []string{"HELM_KUBETOKEN=marked-in-test", unrelated}},
 	} {
 		rehearsal := notStarted(t, Options{Env: tc.inOptions})
-		rehearsal.project.Layout.MigratedMain = tc.migratedMain
 		rehearsal.project.Pod.Container.Env = tc.inManifests
 
 		environment := environmentOfOperator(t, rehearsal)
 
 		marked := slices.DeleteFunc(environment, func(entry string) bool { return !strings.Contains(entry, "=marked-in-") })
 		expect.Equal(t, name, marked, tc.want)
+	}
+}
+
+// Only make run leaves the operator the real home directory, but a test can choose one.
+func TestHomeOfTheOperator(t *testing.T) {
+	for name, tc := range map[string]struct {
+		options Options
+		want    string // "" for a temporary one
+	}{
+		"test":        {},
+		"make run":    {options: Options{Interactive: true}, want: os.Getenv("HOME")},
+		"Options.Env": {options: Options{Env: []string{"HOME=/chosen"}}, want: "/chosen"},
+	} {
+		rehearsal := notStarted(t, tc.options)
+
+		environment := environmentOfOperator(t, rehearsal)
+
+		homes := slices.DeleteFunc(environment, func(entry string) bool { return !strings.HasPrefix(entry, "HOME=") })
+		expect.Equal(t, name, homes, []string{"HOME=" + cmp.Or(tc.want, filepath.Join(rehearsal.tempDir, "home"))})
 	}
 }
 

@@ -24,7 +24,7 @@ func TestWarnsUnlessTheOperatorInjectsACA(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := mustParse(t, renderExample(t))
-			p.Layout.MigratedMain = "cmd/main.go"
+			p.Layout.IsMigrated = true
 			p.HasOwnCA = true
 			warnings := ""
 			options := Options{Dir: exampleDir, Args: tc.args, Log: t.Output(), OnWarning: func(line string) { warnings += line }}

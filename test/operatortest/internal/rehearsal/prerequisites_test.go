@@ -59,22 +59,20 @@ func asPowerShellSaves(text string) string {
 	return string(encoded)
 }
 
-// renderWithPrerequisites loads a temporary project whose make render prints rendered, and which
-// has the given files in test/prerequisites.
+// renderWithPrerequisites loads a temporary project with the manifests in rendered, which has
+// the given files in test/prerequisites.
 func renderWithPrerequisites(t *testing.T, rendered string, files map[string]string) (*project.Project, error) {
 	dir := t.TempDir()
 	harness.Must(t, os.MkdirAll(filepath.Join(dir, "test", "prerequisites"), 0o700))
-	harness.Must(t, os.WriteFile(filepath.Join(dir, "Makefile"), []byte("render:\n\t@cat rendered\n"), 0o600))
-	harness.Must(t, os.WriteFile(filepath.Join(dir, "rendered"), []byte(rendered), 0o600))
 	for name, text := range files {
 		harness.Must(t, os.WriteFile(filepath.Join(dir, "test", "prerequisites", name), []byte(text), 0o600))
 	}
 
-	p, err := project.Read(t.Context(), dir)
+	p, err := project.Parse(dir, []byte(rendered))
 	if err != nil {
 		return nil, err
 	}
-	p.Dir = exampleDir // which has the operator's source
+	p.Dir, p.Layout.IsMigrated, p.HasOwnCA = exampleDir, false, false // run the example's operator
 	return p, nil
 }
 

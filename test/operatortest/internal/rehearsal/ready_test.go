@@ -15,16 +15,16 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// A first manager that has no controller is not the operator, although it is ready. But an
-// operator whose only manager has none causes no delay.
+// A migrated operator's first manager that has no controller is not the operator, although it is
+// ready. But a generated project that has no controller yet causes no delay.
 func TestWaitsForTheRealManager(t *testing.T) {
 	const scrapesUntilReplaced = 3
 	for name, tc := range map[string]struct {
-		hasSeveralManagers bool
-		wantScrapes        int32
+		isMigrated  bool
+		wantScrapes int32
 	}{
-		"a first manager":  {hasSeveralManagers: true, wantScrapes: scrapesUntilReplaced},
-		"the only manager": {wantScrapes: 1},
+		"migrated":  {isMigrated: true, wantScrapes: scrapesUntilReplaced},
+		"generated": {wantScrapes: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var scrapes atomic.Int32
@@ -37,8 +37,7 @@ func TestWaitsForTheRealManager(t *testing.T) {
 			_, port, err := net.SplitHostPort(operator.Listener.Addr().String())
 			harness.Must(t, err)
 			rehearsal := notStarted(t, Options{})
-			rehearsal.project.Layout.MigratedMain = "main.go"
-			rehearsal.project.HasSeveralManagers = tc.hasSeveralManagers
+			rehearsal.project.Layout.IsMigrated = tc.isMigrated
 			rehearsal.ports.probes = port
 			rehearsal.ports.metrics = port
 
@@ -49,12 +48,11 @@ func TestWaitsForTheRealManager(t *testing.T) {
 	}
 }
 
-// A program that computes the names of its flags counts as migrated. It must also run that way if it
-// issues its certificate with package webhook/certs, as the example does.
+// A migrated operator may issue its certificate with package webhook/certs, as the example does.
 func TestExampleRunsAsAMigratedOperator(t *testing.T) {
 	t.Parallel()
 	p := mustParse(t, renderExample(t))
-	p.Layout.MigratedMain = "cmd/main.go"
+	p.Layout.IsMigrated = true
 	p.HasOwnCA = true
 
 	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, Log: t.Output()}, p)

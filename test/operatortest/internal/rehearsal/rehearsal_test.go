@@ -36,8 +36,8 @@ func TestMistakesInManifests(t *testing.T) {
 			wantErr: "calls the Service operator-system/operator-webhook-service, which is missing",
 		},
 		"no operator": {
-			right: " name: manager\n", wrong: " name: other\n",
-			wantErr: `container "manager"`,
+			right: "kind: Deployment\n", wrong: "kind: ReplicaSet\n",
+			wantErr: "the manifests have no Deployment or DaemonSet",
 		},
 	}
 	for name, tc := range tests {

@@ -19,7 +19,7 @@ import (
 // manifests set --shutdown-delay, so that its webhooks keep answering for a while.
 func TestWebhooksAnswerAfterTheStopSignal(t *testing.T) {
 	t.Setenv("CONFIG", "config/cert-manager") // This also covers the stand-in for cert-manager.
-	rendered, err := project.Read(t.Context(), exampleDir)
+	rendered, err := project.Read(t.Context(), exampleDir, project.Options{})
 	harness.Must(t, err)
 	// A rehearsal normally runs without the delay, so pass the manifests' value explicitly.
 	_, container := workload.Find(rendered.Objects, workload.Manager)

@@ -20,7 +20,7 @@ import (
 // A cluster does not mind an operator that SIGTERM simply ends, so a migrated one gets only a
 // warning. Any other status is still a failure. A shell stands in for the operator.
 func TestExitAfterSIGTERM(t *testing.T) {
-	migrated := missing.Layout{MigratedMain: "main.go"}
+	migrated := missing.Layout{IsMigrated: true, Main: "main.go"}
 	for name, tc := range map[string]struct {
 		layout               missing.Layout
 		handler              string // as in the shell's trap, where "-" means none
