@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/invent"
 )
 
 // isDerived reports whether there is a legitimate reason why the false at path in sent came back
@@ -94,17 +94,9 @@ func (t trip) withRelatedFieldsOff(sent *unstructured.Unstructured, derived fiel
 // valuesForOff returns the valid JSON values with which the field might turn a feature off. The
 // last one is nil if the field can be left out.
 func (f field) valuesForOff() []any {
-	var values []any
-	switch allowed := enum.Values(&f.schema); {
-	case len(allowed) > 0:
-		// Try every value, because the schema does not say which one, such as "None", means off.
-		for _, value := range allowed {
-			values = append(values, decode(value))
-		}
-	case f.schema.Type == "boolean":
-		// Try both values, because the field may be called "enabled" or "insecure".
-		values = append(values, true, false)
-	case f.isNumber() && !f.mayForbidZero():
+	// Try every value of an enum or a Boolean, because the schema does not say which one means off.
+	values := invent.Scalars(&f.schema)
+	if values == nil && f.isNumber() && !f.mayForbidZero() {
 		values = append(values, f.zero())
 	}
 

@@ -4,12 +4,11 @@
 package roundtrip
 
 import (
-	"regexp"
 	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/invent"
 )
 
 // madeUpValues returns test values for a field that is unset or zero, to find out whether the
@@ -67,24 +66,12 @@ func madeUpStructs(schema *apiextensionsv1.JSONSchemaProps, path string, except 
 // madeUpScalars returns values of the schema's type. Some are large, so that converting them to a
 // coarser unit, such as days or GiB, does not round them to 0.
 func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
-	var values []any
-	switch allowed := enum.Values(schema); {
-	case len(allowed) > 0:
-		for _, value := range allowed {
-			values = append(values, decode(value))
-		}
-
-	case schema.Type == "boolean":
-		values = []any{true}
-
-	case schema.Type == "integer", schema.Type == "number":
-		// Include a large number that fits each of int16, int32 and int64. int32 has a second one, 2e9,
-		// because tryAsRequired needs two results to tell a rounded number from a default. It comes late
-		// in the list because madeUpStructs uses only the first four values.
-		for _, number := range []float64{1, 1 << 14, 1 << 30, 1 << 50, 2e9, -1} {
-			values = append(values, asDecoded(withinBounds(number, schema)))
-		}
-		values = slices.Compact(values)
+	// Include a large number that fits each of int16, int32 and int64. int32 has a second one, 2e9,
+	// because tryAsRequired needs two results to tell a rounded number from a default. It comes late
+	// in the list because madeUpStructs uses only the first four values.
+	values := invent.Scalars(schema, 1, 1<<14, 1<<30, 1<<50, 2e9, -1)
+	switch {
+	case values != nil:
 
 	case schema.XIntOrString: // a resource.Quantity or an intstr.IntOrString
 		values = []any{int64(1), "1Ti", "50%"}
@@ -94,41 +81,21 @@ func madeUpScalars(schema *apiextensionsv1.JSONSchemaProps) []any {
 
 	default: // a string, which may hold a metav1.Duration, a number or a quantity
 		const oneYear = "8760h0m0s" // as a metav1.Duration writes it
-		values = validFirst(schema.Pattern, "1s", oneYear, "1", "1Gi")
+		values = validFirst(schema, "1s", oneYear, "1", "1Gi")
 	}
 	return values
 }
 
-// validFirst orders texts so that those matching pattern come first, because a conversion may trust
-// the pattern and panic on anything else, as resource.MustParse does.
-func validFirst(pattern string, texts ...string) []any {
+// validFirst orders texts so that those that fit schema come first, because a conversion may trust
+// its pattern and panic on anything else, as resource.MustParse does.
+func validFirst(schema *apiextensionsv1.JSONSchemaProps, texts ...string) []any {
 	var valid, invalid []any
 	for _, text := range texts {
-		if matches, _ := regexp.MatchString(pattern, text); matches { // the API server has checked the pattern
+		if invent.Fits(schema, text) {
 			valid = append(valid, text)
 		} else {
 			invalid = append(invalid, text)
 		}
 	}
 	return append(valid, invalid...)
-}
-
-// withinBounds clamps number to the schema's minimum and maximum.
-func withinBounds(number float64, schema *apiextensionsv1.JSONSchemaProps) float64 {
-	if schema.Minimum != nil {
-		number = max(number, *schema.Minimum)
-	}
-	if schema.Maximum != nil {
-		number = min(number, *schema.Maximum)
-	}
-	return number
-}
-
-// asDecoded converts number to the type that it would have in a decoded object, so that it can be
-// compared with a conversion's result.
-func asDecoded(number float64) any {
-	if whole := int64(number); float64(whole) == number {
-		return whole
-	}
-	return number
 }

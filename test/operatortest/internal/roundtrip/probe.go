@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/invent"
 )
 
 // A probe tests whether the CRD defaults of another API version overwrite a value. The object is
@@ -90,7 +92,7 @@ func (f field) defaultCanHideZero() bool {
 		return false
 	}
 
-	structDefault, isStruct := decode(*f.schema.Default).(map[string]any)
+	structDefault, isStruct := invent.Decode(f.schema.Default).(map[string]any)
 	if !isStruct {
 		return f.defaultCanReplaceZero()
 	}

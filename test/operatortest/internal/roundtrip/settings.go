@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/wherry-dev/wherry/test/operatortest/internal/enum"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/invent"
 )
 
 // otherSettings returns the objects in which to retry a field that was lost in a round trip. A
@@ -109,7 +109,7 @@ func (b blankField) withOtherNumbersSet(object *unstructured.Unstructured) *unst
 	for path, fields := range fieldsByPath(object.Object, b.trip.own) {
 		for _, f := range fields {
 			if f.isNumber() && !f.isEnum() && isZero(f.value()) && path != b.path {
-				f.object[f.name] = asDecoded(withinBounds(small, &f.schema))
+				f.object[f.name] = invent.Number(&f.schema, small)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (b blankField) isNearbyEnum(setting field) bool {
 	return setting.isEnum() && b.isInside(parentPath(setting.structPath()))
 }
 
-func (f field) isEnum() bool { return len(enum.Values(&f.schema)) > 0 }
+func (f field) isEnum() bool { return len(invent.Enum(&f.schema)) > 0 }
 
 // isInside reports whether the struct at path encloses b. The empty path is the whole object.
 func (b blankField) isInside(path string) bool {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"reflect"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/util/json"
 )
 
@@ -15,16 +14,6 @@ import (
 func toJSON(value any) string {
 	data, _ := json.Marshal(value) // cannot fail for the types that JSON is decoded into
 	return string(data)
-}
-
-// fromSchema decodes a default or an enum value of a CRD. It returns nil if raw is nil.
-func fromSchema(raw *apiextensionsv1.JSON) any {
-	if raw == nil {
-		return nil
-	}
-	var value any
-	_ = json.Unmarshal(raw.Raw, &value) // cannot fail, because raw is a part of a decoded CRD
-	return value
 }
 
 // asSeenBy returns, as JSON, what remains of value once the operator has decoded it into goType.

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/invent"
 )
 
 // loopbackAddress matches an address such as "http://127.0.0.1:41873". In a spec, that usually
@@ -126,7 +128,7 @@ func (n node) firstItem() node {
 
 // defaultValue returns what the API server stores if the field is left out, or nil.
 func (n node) defaultValue() any {
-	return fromSchema(n.schema.Default)
+	return invent.Decode(n.schema.Default)
 }
 
 // pointsToFake reports whether the field n holds a loopback address, or is a port next to one. If a
