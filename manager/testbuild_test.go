@@ -17,7 +17,8 @@ import (
 const serverOfOperatortest = "https://127.0.0.1:6000"
 
 func setTestBuildSettings(t *testing.T, interactive bool) {
-	settings := testbuild.Settings{Server: serverOfOperatortest, Namespace: "pod", ProbePort: "6001", MetricsPort: "6002", Interactive: interactive}
+	settings := testbuild.Settings{Server: serverOfOperatortest, Namespace: "pod", ProbePort: "6001", MetricsPort: "6002"}
+	settings.Interactive = interactive
 	for _, entry := range settings.Environment() {
 		name, value, _ := strings.Cut(entry, "=")
 		t.Setenv(name, value)

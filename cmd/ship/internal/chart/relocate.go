@@ -81,7 +81,7 @@ func (r relocation) apply(o *object) {
 		rewrite(o.Object, "spec.endpoints.tlsConfig", "serverName", relocateHost)
 	case "Deployment":
 		// The operator must watch the namespaces that its Roles end up in.
-		for _, container := range find(o.Object, "spec.template.spec.containers") {
+		for _, container := range workload.Containers(o) {
 			rewriteFlag(container, workload.WatchFlag, r.names)
 		}
 	}

@@ -13,23 +13,19 @@ import (
 // placeholderImage is the image that the manifests have if IMG is not set.
 const placeholderImage = "controller:latest"
 
-func containersOf(o *object) []*object {
-	return objectsAt(o, "spec", "template", "spec", "containers")
-}
-
 // checkImageIsNamed returns an error if the placeholder would replace a running image. A first
 // deploy may have the placeholder, because a simulated cluster pulls no image.
 func (in installation) checkImageIsNamed() error {
 	for _, stored := range in.stored {
 		running := map[string]string{} // by the container's name
-		for _, container := range containersOf(stored) {
-			running[textAt(container, "name")] = textAt(container, "image")
+		for _, container := range workload.Containers(stored) {
+			running[fmt.Sprint(container["name"])], _ = container["image"].(string)
 		}
 
 		for _, m := range in.manifests.without(func(m manifest) bool { return !m.describes(stored) }) {
-			for _, container := range containersOf(m.object) {
-				image := running[textAt(container, "name")]
-				if textAt(container, "image") == placeholderImage && image != "" && image != placeholderImage {
+			for _, container := range workload.Containers(m.object) {
+				image := running[fmt.Sprint(container["name"])]
+				if container["image"] == placeholderImage && image != "" && image != placeholderImage {
 					return fmt.Errorf("IMG is not set, so %s would replace the image of %s. To keep that image, pass IMG=%s",
 						placeholderImage, nameOf(stored), image)
 				}

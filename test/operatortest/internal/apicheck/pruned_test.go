@@ -73,14 +73,16 @@ func TestPrunedFields(t *testing.T) {
 		"inlined JSON": {kindWith[open]{}, withName, ".spec ("},
 		"metadata":     {kindWith[template]{}, "{type: object, properties: {metadata: " + bare + "}}", "generateEmbeddedObjectMeta"},
 
-		"preserved":         {kindWith[runtime.RawExtension]{}, preserved, ""},
-		"marker on a list":  {kindWith[[][]anyJSON]{}, "{type: array, " + preserve + ", items: {type: array, items: " + bare + "}}", ""},
-		"described":         {kindWith[named]{}, withName, ""},
-		"empty struct":      {kindWith[*struct{}]{}, bare, ""},
-		"set":               {kindWith[map[string]struct{}]{}, "{type: object, additionalProperties: " + bare + "}", ""},
-		"no JSON fields":    {kindWith[ignoring]{}, bare, ""},
-		"part of metadata":  {kindWith[template]{}, "{type: object, properties: {metadata: " + withName + "}}", ""},
-		"embedded resource": {kindWith[template]{}, "{type: object, x-kubernetes-embedded-resource: true, properties: {metadata: " + bare + "}}", ""},
+		"preserved":        {kindWith[runtime.RawExtension]{}, preserved, ""},
+		"marker on a list": {kindWith[[][]anyJSON]{}, "{type: array, " + preserve + ", items: {type: array, items: " + bare + "}}", ""},
+		"described":        {kindWith[named]{}, withName, ""},
+		"empty struct":     {kindWith[*struct{}]{}, bare, ""},
+		"set":              {kindWith[map[string]struct{}]{}, "{type: object, additionalProperties: " + bare + "}", ""},
+		"no JSON fields":   {kindWith[ignoring]{}, bare, ""},
+		"part of metadata": {kindWith[template]{}, "{type: object, properties: {metadata: " + withName + "}}", ""},
+		"embedded resource": {
+			kindWith[template]{}, "{type: object, x-kubernetes-embedded-resource: true, properties: {metadata: " + bare + "}}", "",
+		},
 	} {
 		var root apiextensionsv1.JSONSchemaProps
 		text := "{type: object, properties: {metadata: " + bare + ", spec: " + tc.spec + "}}"

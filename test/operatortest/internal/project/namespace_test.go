@@ -14,7 +14,8 @@ import (
 )
 
 // Objects without a namespace go where helm install would put them, so that the bindings grant what
-// they say. If the manifests leave a doubt, the test must say where. A prerequisite stays in "default".
+// they say. If the manifests leave a doubt, the test must say where. A prerequisite stays in
+// "default".
 func TestNamespaceOfTheRelease(t *testing.T) {
 	const (
 		role  = "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: a}}\n---\n"

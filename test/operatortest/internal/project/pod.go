@@ -44,16 +44,11 @@ func findOperatorPod(objects []*unstructured.Unstructured) (Pod, error) {
 	}
 	object, container := workload.Find(objects, name)
 	template := As[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
-	index := slices.IndexFunc(template.Spec.Containers, func(c corev1.Container) bool { return c.Name == name })
-	if index < 0 {
-		return Pod{}, fmt.Errorf("%s is invalid: see make render", Describe(object))
-	}
-
 	pod := Pod{
 		Namespace: object.GetNamespace(),
 		Account:   cmp.Or(template.Spec.ServiceAccountName, "default"),
 		Workload:  object.GetName(),
-		Container: template.Spec.Containers[index],
+		Container: As[corev1.Container](&unstructured.Unstructured{Object: container}),
 		labels:    template.Labels,
 		volumes:   template.Spec.Volumes,
 

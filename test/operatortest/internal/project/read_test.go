@@ -68,7 +68,7 @@ func newStubProject(t *testing.T, changes projectFiles) string {
 	return dir
 }
 
-// The main package is the one in Options.Main, the only candidate, or the one that a convention names.
+// The main package is the one in Options.Main, the only candidate, or one that a convention names.
 func TestMainPackage(t *testing.T) {
 	t.Setenv("GOWORK", "") // one case has a go.work
 	for name, tc := range map[string]struct {
