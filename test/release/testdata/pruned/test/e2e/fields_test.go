@@ -31,6 +31,7 @@ func TestFields(t *testing.T) {
 		"claim": map[string]any{"metadata": map[string]any{"labels": content}, "spec": map[string]any{}},
 	}
 	obj := readSample(t, "env_v1alpha1_preview.yaml", &unstructured.Unstructured{})
+	obj.SetNamespace("default")
 	for name, value := range runtime.DeepCopyJSON(sent) {
 		must(t, unstructured.SetNestedField(obj.Object, value, "spec", name))
 	}
