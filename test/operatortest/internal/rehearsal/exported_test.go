@@ -151,8 +151,8 @@ func TestPrerequisiteIsNotTheOperator(t *testing.T) {
 	expect.Equal(t, "the operator has a ClusterRole", p.Summary().HasClusterRole, false)
 
 	// The prerequisite is not used as a fallback either.
-	_, err = renderWithPrerequisites(t, workload("Deployment", "own", "renamed"), prerequisites)
-	wantErrorWith(t, err, `with a container "manager"`)
+	_, err = renderWithPrerequisites(t, workload("ReplicaSet", "own", "manager"), prerequisites)
+	wantErrorWith(t, err, "the manifests have no Deployment or DaemonSet")
 }
 
 func prerequisitesOf(p *project.Project) []*unstructured.Unstructured {

@@ -131,6 +131,8 @@ func TestMistakeInAPrerequisiteNamesItsFile(t *testing.T) {
 	t.Parallel()
 	rendered := renderExample(t)
 	const foreignWebhook = "{strategy: Webhook, webhook: {clientConfig: {service: {namespace: other, name: hooks}}}}"
+	// The server calls a conversion webhook only if the CRD has a second version.
+	withConversion := strings.NewReplacer("{strategy: None}", foreignWebhook, "  versions:\n", "  versions:\n  - {name: v2}\n")
 	const notAnObject = "is missing apiVersion or kind"
 	// Each case makes one mistake in exportedCRD.
 	for _, tc := range []struct{ name, right, wrong, wantErr string }{
@@ -142,7 +144,7 @@ func TestMistakeInAPrerequisiteNamesItsFile(t *testing.T) {
 		{name: "unknown field", right: "  scope:", wrong: "  scoep:", wantErr: "scoep"},
 		{
 			name:  "conversion by another operator",
-			right: "{strategy: None}", wrong: foreignWebhook, wantErr: "remove the webhook",
+			right: exportedCRD, wrong: withConversion.Replace(exportedCRD), wantErr: "remove the webhook",
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
