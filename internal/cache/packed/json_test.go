@@ -20,6 +20,7 @@ import (
 var unusualJSON = map[string]string{
 	"no metadata":           `{}`,
 	"null metadata":         `{"metadata":null}`,
+	"empty labels":          `{"metadata":{"labels":{}}}`,
 	"null fields":           `{"metadata":{"name":null,"uid":null,"labels":null,"ownerReferences":null}}`,
 	"nested metadata":       `{"spec":{"metadata":{"name":"inner","labels":{"a":"b"}}},"metadata":{"name":"outer"}}`,
 	"metadata in a string":  `{"a":"\"metadata\":{\"name\":\"text\"}\\","metadata":{"name":"real"}}`,
@@ -46,6 +47,10 @@ func checkMetadata(t *testing.T, data []byte) {
 		metav1.ObjectMeta `json:"metadata"`
 	}
 	wantErr := utiljson.Unmarshal(data, &want)
+
+	if len(want.Labels) == 0 {
+		want.Labels = nil // the labels are read from protobuf, which has no empty map
+	}
 
 	o, err := OfValidJSON(unusualKind, data)
 	if err != nil {
