@@ -24,7 +24,8 @@ const (
 	externalTemplate = "external"
 
 	// templateRelease is the oldest Wherry on which the templates' code and tests are known to work.
-	templateRelease = "0.26.0"
+	// The stateful one calls CacheReadsOf, and the external one's tests can demand NewID.
+	templateRelease = "0.28.0"
 )
 
 // TemplateNames returns the values of the --template flag.
