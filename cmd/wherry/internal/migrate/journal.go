@@ -10,6 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
+	"slices"
+
+	"golang.org/x/mod/modfile"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
 const (
@@ -35,9 +41,22 @@ func (j journal) fingerprint() string {
 // migrated reports whether the project has a migration that can be undone.
 func (j journal) migrated() bool { return usesWherry(j.mod) && exists(j.path(recordFile)) }
 
+// isLost reports whether Wherry already replaces controller-runtime, but there is no record. Backups
+// and a record that began now would take the migrated go.mod for the original.
+func (j journal) isLost() bool {
+	replacesRuntime := slices.ContainsFunc(j.mod.Replace, func(r *modfile.Replace) bool {
+		return r.Old.Path == origin.ControllerRuntime && path.Base(r.New.Path) == "compat"
+	})
+	return usesWherry(j.mod) && replacesRuntime && !exists(j.path(recordFile))
+}
+
 // checkBackupPaths returns an error if writing the backups would overwrite unrelated files, such as
 // the .orig files of a merge tool.
 func (j journal) checkBackupPaths() error {
+	if j.migrated() || j.isLost() { // no backups are written
+		return nil
+	}
+
 	for _, name := range []string{"go.mod", "go.sum"} {
 		text, readErr := content(j.path(name))
 		backup, backupErr := content(j.path(name + backupSuffix))
@@ -45,7 +64,7 @@ func (j journal) checkBackupPaths() error {
 			return err
 		}
 
-		if backup != nil && !bytes.Equal(text, backup) && !j.migrated() {
+		if backup != nil && !bytes.Equal(text, backup) {
 			return fmt.Errorf("%s already exists, but the migration needs that path to back up %s: move the file away first",
 				j.path(name+backupSuffix), name)
 		}

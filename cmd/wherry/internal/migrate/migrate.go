@@ -61,8 +61,12 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	p.printRaisedGo("go.mod", moduleGo, p.goVersion())
 	p.printRaisedGo("go.work", workspaceGo, p.workspace.goVersion())
 	p.printRaisedKubernetes(formerKubernetes, kubernetesVersions(p.mod))
-	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). This requires go.mod%s, go.sum%[2]s and %s.",
-		tool.Quote(p.dir), backupSuffix, recordFile)
+	if (journal{p}).migrated() {
+		p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). This requires go.mod%s, go.sum%[2]s and %s.",
+			tool.Quote(p.dir), backupSuffix, recordFile)
+	} else {
+		p.say("It was already migrated, and has no %s, so wherry migrate --undo cannot go back.", recordFile)
+	}
 
 	p.say("Compiling the operator and its tests. This can take a few minutes the first time.")
 	diagnostics := compile(ctx, p)
@@ -83,10 +87,14 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	return errors.New("the operator does not build yet: fix the errors above, then repeat this command")
 }
 
-// migrate switches the project to target, records the changes for Undo, and updates the vendor
-// directory.
+// migrate switches the project to target, records the changes for Undo if it can, and updates the
+// vendor directory.
 func (p *project) migrate(ctx context.Context, target origin.Origin) error {
-	return withVendor(ctx, p, func() error { return p.useRecorded(ctx, target, tidyIfNeeded) })
+	use := p.useRecorded
+	if (journal{p}).isLost() {
+		use = p.use
+	}
+	return withVendor(ctx, p, func() error { return use(ctx, target, tidyIfNeeded) })
 }
 
 // A tidyPolicy determines whether project.use runs go mod tidy. It can be worth skipping, because

@@ -75,28 +75,37 @@ func TestUndoToAnOlderAPI(t *testing.T) {
 	}
 }
 
-// Without its record, a migration cannot be undone, and no command may overwrite the backups that
-// are left. The project can still be upgraded.
+// Without its record, a migration cannot be undone. It can still be repeated or upgraded, but no
+// command may take the migrated files for the originals, or overwrite the backups that are left.
 func TestLostRecord(t *testing.T) {
 	setUpProxy(t)
-	dir, clone := newOperator(t, t.TempDir()), newClone(t, "clone")
-	original := readGoMod(t, dir)
-	mustMigrate(t, newClone(t, "former"), dir)
-	must(t, os.Remove(filepath.Join(dir, recordFile)))
-	before := readFiles(t, dir)
+	for name, lost := range map[string][]string{
+		"only the record": {recordFile},
+		"all three files": {recordFile, "go.mod.orig", "go.sum.orig"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, former, clone := newOperator(t, t.TempDir()), newClone(t, "former"), newClone(t, "clone")
+			mustMigrate(t, former, dir)
+			for _, file := range lost {
+				must(t, os.Remove(filepath.Join(dir, file)))
+			}
+			before := readFiles(t, dir)
 
-	undoErr := Undo(t.Context(), io.Discard, dir)
-	migrateErr := Run(t.Context(), io.Discard, clone, dir)
+			var out strings.Builder
+			must(t, Run(t.Context(), &out, former, dir))
+			undoErr := Undo(t.Context(), io.Discard, dir)
+			mustUpgrade(t, clone, dir, noVersion)
 
-	wantContains(t, fmt.Sprint(undoErr), "restore go.mod.undo, or remove the lines that mention Wherry")
-	wantContains(t, fmt.Sprint(migrateErr), "go.mod.orig already exists")
-	wantUnchanged(t, dir, before)
-
-	mustUpgrade(t, clone, dir, noVersion)
-
-	wantBuiltFrom(t, dir, "clone", origin.Root, origin.ControllerRuntime)
-	if backup := readFiles(t, dir)["go.mod.orig"]; backup != original {
-		t.Errorf("go.mod.orig after an upgrade:\n%s\nwant:\n%s", backup, original)
+			wantContains(t, fmt.Sprint(undoErr), "restore go.mod.undo, or remove the lines that mention Wherry")
+			wantContains(t, out.String(), "It was already migrated, and has no go.mod.undo")
+			wantBuiltFrom(t, dir, "clone", origin.Root, origin.ControllerRuntime)
+			after := readFiles(t, dir)
+			for _, file := range []string{recordFile, "go.mod.orig", "go.sum.orig"} {
+				if after[file] != before[file] {
+					t.Errorf("%s:\n%s\nwant:\n%s", file, after[file], before[file])
+				}
+			}
+		})
 	}
 }
 
