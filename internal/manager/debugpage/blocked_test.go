@@ -5,6 +5,7 @@ package debugpage_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/internal/manager/debugpage"
@@ -61,4 +62,13 @@ func TestControllerPageNamesTheLeader(t *testing.T) {
 	page := newPage(debugpage.Process{Leader: &debugpage.Leader{Identity: "host-2"}}, debugpage.Controller{Name: "a"})
 
 	contains(t, words(page, "a"), "No problems.", "Leader: another process, host-2.")
+}
+
+// Each shard has its own workers, so an object can wait behind a hang while others are idle.
+func TestSearchShowsTheHangOfOneShard(t *testing.T) {
+	stuck := debugpage.Object{Name: "x/stuck", RunningSince: time.Now().Add(-time.Hour)}
+	blocked := debugpage.Controller{Name: "a", Workers: 1, Ready: map[int]int{0: 1}, Objects: []debugpage.Object{stuck}}
+	page := newPage(debugpage.Process{}, blocked, debugpage.Controller{Name: "a", Workers: 1})
+
+	contains(t, words(page, "?q=web"), "x/stuck a running for")
 }
