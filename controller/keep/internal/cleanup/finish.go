@@ -13,6 +13,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
 	"github.com/wherry-dev/wherry/controller/keep/internal/running"
 	"github.com/wherry-dev/wherry/internal/denial"
+	"github.com/wherry-dev/wherry/internal/restmapping"
 )
 
 // This file handles the deletion of an object whose cleanup depends on another one. For example,
@@ -131,7 +132,7 @@ func (d *dependency) readIntoUsed(ctx context.Context, name string) (exists bool
 		return false, nil
 	}
 	d.used.SetName(name)
-	err = live.Get(ctx, d.client, d.used)
+	err = restmapping.WithoutFalseNotFound(ctx, d.client, d.used, live.Get(ctx, d.client, d.used))
 	return err == nil, client.IgnoreNotFound(err)
 }
 

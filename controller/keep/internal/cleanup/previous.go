@@ -14,6 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/conditions"
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 	"github.com/wherry-dev/wherry/controller/keep/internal/names"
+	"github.com/wherry-dev/wherry/internal/restmapping"
 )
 
 // If a Database switches from one Secret to another, its finalizer is still on the first, and on any
@@ -31,7 +32,7 @@ func (d *dependency) findPrevious(ctx context.Context) ([]client.Object, error) 
 		key := client.ObjectKey{Namespace: remembered.object.namespace, Name: remembered.object.name}
 		previous := live.Blank(live.Metadata(d.usedKind), d.usedKind, key)
 		if err := live.Get(ctx, d.client, previous); err != nil {
-			return nil, client.IgnoreNotFound(err)
+			return nil, client.IgnoreNotFound(restmapping.WithoutFalseNotFound(ctx, d.client, previous, err))
 		}
 		return []client.Object{previous}, nil
 	case !remembered.isKnown && d.hasSharedFinalizer(d.used) && isReadyAsItIs(d.user):

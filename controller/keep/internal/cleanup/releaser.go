@@ -29,6 +29,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/restmapping"
 	"github.com/wherry-dev/wherry/manager"
 )
 
@@ -98,7 +99,7 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 	// Bypass the cache, because a cached read would start a watch that keeps annotations.
 	err := r.apiReader.Get(ctx, req.NamespacedName, used)
 	if err != nil {
-		return reconcile.Result{}, client.IgnoreNotFound(err)
+		return reconcile.Result{}, client.IgnoreNotFound(restmapping.WithoutFalseNotFound(ctx, r.client, used, err))
 	}
 
 	isTerminating := used.DeletionTimestamp != nil
@@ -161,7 +162,7 @@ func (r *releaser) releaseUsedBy(ctx context.Context, used *metav1.PartialObject
 		}
 
 		user := live.Metadata(r.userKind)
-		err := r.apiReader.Get(ctx, key, user)
+		err := restmapping.WithoutFalseNotFound(ctx, r.client, user, r.apiReader.Get(ctx, key, user))
 		if client.IgnoreNotFound(err) != nil {
 			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, key, err)
 		}
