@@ -26,6 +26,7 @@ const (
 	addToleration = `patch KIND/web -p {"spec":{"template":{"spec":{"tolerations":[{"key":"spot","operator":"Exists"}]}}}}`
 	addAgent      = `patch KIND/web -p {"spec":{"template":{"spec":{"containers":[{"name":"agent","image":"agent:1"}]}}}}`
 	updateAgent   = "set image KIND/web agent=agent:2"
+	toRevision2   = undo + " --to-revision 2"
 )
 
 // What describePods returns for the releases of webPods.
@@ -83,6 +84,9 @@ func describePods(pods *corev1.PodTemplateSpec) string {
 		if limit := container.Resources.Limits.Memory(); !limit.IsZero() {
 			parts = append(parts, "memory="+limit.String())
 		}
+		if probe := container.LivenessProbe; probe != nil && probe.TCPSocket != nil {
+			parts = append(parts, "probe=tcp")
+		}
 	}
 	for _, volume := range pods.Spec.Volumes {
 		parts = append(parts, "volume="+volume.Name)
@@ -101,6 +105,9 @@ func TestRolloutUndo(t *testing.T) {
 	tune := func(value, memory string) string {
 		return fmt.Sprintf(`patch KIND/web -p {"spec":{"template":{"metadata":{"annotations":{"tuning":%q}},`+
 			`"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":%q}}}]}}}}`, value, memory)
+	}
+	probe := func(handlers string) string {
+		return `patch KIND/web -p {"spec":{"template":{"spec":{"containers":[{"name":"main","livenessProbe":{` + handlers + `}}]}}}}`
 	}
 
 	for name, test := range map[string]struct {
@@ -125,6 +132,24 @@ func TestRolloutUndo(t *testing.T) {
 			want:  "agent=agent:1 main=web:2",
 		},
 
+		// One undo reverts both the release and an edit of theirs, whose older value must stay.
+		"of both the release and their limit": {
+			steps: []string{limitTo1Gi, "release 2", limitTo128Mi, toRevision2},
+			want:  "main=web:2 memory=1Gi",
+		},
+		"of both the release and their toleration": {
+			steps: []string{addToleration, "release 2", strings.Replace(addToleration, "spot", "gpu", 1), toRevision2},
+			want:  "main=web:2 toleration=spot",
+		},
+		"of both the release and their probe's handler": {
+			steps: []string{probe(`"tcpSocket":{"port":80}`), "release 2", probe(`"tcpSocket":null,"grpc":{"port":80}`), toRevision2},
+			want:  "main=web:2 probe=tcp",
+		},
+		"of both the release and their sidecar's image": {
+			steps: []string{addAgent, updateAgent, "release 2", toRevision2},
+			want:  "agent=agent:1 main=web:2",
+		},
+
 		// None of these may be taken for an undo of the operator's change.
 		"of their limit": {
 			steps: []string{"release 2", limitTo1Gi, limitTo128Mi, undo},
@@ -143,12 +168,8 @@ func TestRolloutUndo(t *testing.T) {
 			want:  "$DEBUG main=web:2",
 		},
 
-		// These cannot be reverted safely, so the administrator has to remove the rest.
+		// This cannot be reverted safely, so the administrator has to remove the rest.
 		"that changes no field of the operator": {steps: []string{"release smaller", undo}, want: firstRelease},
-		"of both the release and their sidecar's image": {
-			steps: []string{addAgent, updateAgent, "release 2", undo + " --to-revision 2"},
-			want:  "$LEGACY agent=agent:1 main=web:2 proxy=proxy:1 volume=cache",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kind := cmp.Or(test.kind, "deployment")
