@@ -37,7 +37,7 @@ func (b *bench) simulateDay(lib library, tags string) (figures probe.Figures, er
 	}
 
 	file := filepath.Join(b.dir, "day-"+string(lib)+".json")
-	cmd := exec.Command("go", "test", "-vet=off", "-tags="+tags, "-run=^TestDay$")
+	cmd := exec.Command("go", "test", "-vet=off", "-timeout=3m", "-tags="+tags, "-run=^TestDay$")
 	cmd.Args = append(cmd.Args, flags...)
 	cmd.Args = append(cmd.Args, "./programs/operator", "-figures="+file)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -6,10 +6,10 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"net/http"
 	"os"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -155,12 +155,13 @@ func (s dayServer) serveApply(r *servertest.Request, serve func() (*http.Respons
 	resource := patch.GroupVersionKind().GroupVersion().WithResource(r.Resource)
 
 	tracker := clienttesting.NewFieldManagedObjectTracker(s.scheme, nil, applyconfigurations.NewTypeConverter(s.scheme))
-	stored, err := s.scheme.New(patch.GroupVersionKind())
-	if err != nil {
-		return nil, err
-	}
-	if u := s.Object(r.Resource, r.Namespace, r.Name); u != nil {
-		if err := errors.Join(s.scheme.Convert(u, stored, nil), tracker.Add(stored)); err != nil {
+	stored := s.Object(r.Resource, r.Namespace, r.Name)
+	if stored != nil {
+		typed, err := s.scheme.ConvertToVersion(stored.DeepCopy(), resource.GroupVersion())
+		if err != nil {
+			return nil, err
+		}
+		if err := tracker.Add(typed); err != nil {
 			return nil, err
 		}
 	}
@@ -169,13 +170,33 @@ func (s dayServer) serveApply(r *servertest.Request, serve func() (*http.Respons
 	if err := tracker.Apply(resource, patch, r.Namespace, options); err != nil {
 		return nil, err
 	}
-	applied, err := tracker.Get(resource, r.Namespace, r.Name)
+	typed, err := tracker.Get(resource, r.Namespace, r.Name)
 	if err != nil {
 		return nil, err
 	}
-	stored.GetObjectKind().SetGroupVersionKind(patch.GroupVersionKind())
-	if !equality.Semantic.DeepEqual(applied, stored) {
-		s.Put(applied)
+	if deployment, ok := typed.(*appsv1.Deployment); ok {
+		defaultFieldRefs(&deployment.Spec.Template.Spec)
 	}
-	return servertest.Reply(http.StatusOK, s.Object(r.Resource, r.Namespace, r.Name)), nil
+
+	// Like a real server, store nothing and send no event if the apply has changed nothing.
+	applied := &unstructured.Unstructured{}
+	if err := s.scheme.Convert(typed, applied, nil); err != nil {
+		return nil, err
+	}
+	if !equality.Semantic.DeepEqual(applied, stored) {
+		stored = s.Put(applied)
+	}
+	return servertest.Reply(http.StatusOK, stored), nil
+}
+
+// defaultFieldRefs sets the one default of a real server that the client relies on when it compares
+// an apply with the stored object.
+func defaultFieldRefs(pod *corev1.PodSpec) {
+	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
+		for _, variable := range container.Env {
+			if from := variable.ValueFrom; from != nil && from.FieldRef != nil {
+				from.FieldRef.APIVersion = "v1"
+			}
+		}
+	}
 }
