@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -175,7 +176,7 @@ func (s dayServer) serveApply(r *servertest.Request, serve func() (*http.Respons
 		return nil, err
 	}
 	if deployment, ok := typed.(*appsv1.Deployment); ok {
-		defaultFieldRefs(&deployment.Spec.Template.Spec)
+		setDefaults(&deployment.Spec.Template.Spec)
 	}
 
 	// Like a real server, store nothing and send no event if the apply has changed nothing.
@@ -189,10 +190,13 @@ func (s dayServer) serveApply(r *servertest.Request, serve func() (*http.Respons
 	return servertest.Reply(http.StatusOK, stored), nil
 }
 
-// defaultFieldRefs sets the one default of a real server that the client relies on when it compares
-// an apply with the stored object.
-func defaultFieldRefs(pod *corev1.PodSpec) {
+// setDefaults sets those defaults of a real server that the client relies on when it compares an
+// apply with the stored object.
+func setDefaults(pod *corev1.PodSpec) {
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
+		for i, port := range container.Ports {
+			container.Ports[i].Protocol = cmp.Or(port.Protocol, corev1.ProtocolTCP)
+		}
 		for _, variable := range container.Env {
 			if from := variable.ValueFrom; from != nil && from.FieldRef != nil {
 				from.FieldRef.APIVersion = "v1"
