@@ -38,6 +38,10 @@ func TestListOfOnlyOmittedObjectsIsSkipped(t *testing.T) {
 			expect.Equal(f, "Lists "+when, f.server.Count("LIST secrets ns"), want)
 			f.server.Forget()
 		}
+		f.wantReconciled("at the start", "a") // with a List, if it runs before the watch is open
+		f.server.Forget()
+
+		f.server.Put(labeledSecret("wanted", "2", set))
 		wantLists("with only the omitted Secret", 0)
 
 		f.server.Put(labeledSecret("unwanted", "1", set))
