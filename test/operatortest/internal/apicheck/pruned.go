@@ -14,6 +14,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // PrunedFields returns a sentence for each field of a kind whose Go type holds content that the API
@@ -21,6 +22,9 @@ import (
 //
 // The schema alone cannot tell, since a bare "type: object" is also right for an empty struct.
 func PrunedFields(kind reflect.Type, root apiextensionsv1.JSONSchemaProps) []string {
+	if kind == reflect.TypeFor[unstructured.Unstructured]() {
+		return nil // a scheme may have it in place of the kind's own type
+	}
 	root.XEmbeddedResource = true // the root has the same implicit fields
 	return schemaNode{goType: kind, schema: root}.pruned()
 }
@@ -98,6 +102,9 @@ func (n schemaNode) remedy() string {
 // keepsUnknownFields reports whether a type decodes itself, and remembers a field that it does not
 // declare.
 func keepsUnknownFields(t reflect.Type) bool {
+	// A decoder may rely on its schema, and panic on this object. It has then kept nothing.
+	defer func() { _ = recover() }()
+
 	const unknown = "fieldThatNoTypeDeclares"
 	value, decodesItself := reflect.New(t).Interface().(json.Unmarshaler)
 

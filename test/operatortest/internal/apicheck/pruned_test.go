@@ -4,6 +4,7 @@
 package apicheck
 
 import (
+	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
@@ -21,6 +22,18 @@ import (
 type kindWith[T any] struct {
 	metav1.ObjectMeta `json:"metadata"`
 	Spec              T `json:"spec"`
+}
+
+// A trusting type decodes itself, and relies on its schema to require a name.
+type trusting struct {
+	Name string `json:"name"`
+}
+
+func (v *trusting) UnmarshalJSON(text []byte) error {
+	var fields map[string]*string
+	err := json.Unmarshal(text, &fields)
+	v.Name = *fields["name"]
+	return err
 }
 
 // A field is reported if, and only if, its Go type holds something that its schema lets the server
@@ -76,6 +89,8 @@ func TestPrunedFields(t *testing.T) {
 		"preserved":        {kindWith[runtime.RawExtension]{}, preserved, ""},
 		"marker on a list": {kindWith[[][]anyJSON]{}, "{type: array, " + preserve + ", items: {type: array, items: " + bare + "}}", ""},
 		"described":        {kindWith[named]{}, withName, ""},
+		"own decoder":      {kindWith[trusting]{}, withName, ""},
+		"kind of any type": {unstructured.Unstructured{}, withName, ""},
 		"empty struct":     {kindWith[*struct{}]{}, bare, ""},
 		"set":              {kindWith[map[string]struct{}]{}, "{type: object, additionalProperties: " + bare + "}", ""},
 		"no JSON fields":   {kindWith[ignoring]{}, bare, ""},
