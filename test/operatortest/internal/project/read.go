@@ -92,7 +92,14 @@ func parse(dir string, manifests []byte, namespace string) (*Project, obstacles)
 	}
 
 	p.addPrerequisites(prerequisites)
-	found.add(p.findServices(), p.Pod.checkCommand())
+	found.add(p.findServices())
+
+	// A generated operator has no subcommand, so its args are enough.
+	if err := p.Pod.checkCommand(); err != nil && !p.Layout.IsMigrated {
+		p.Pod.Container.Command = nil
+	} else {
+		found.add(err)
+	}
 	return p, found
 }
 

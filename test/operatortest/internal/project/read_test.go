@@ -149,6 +149,18 @@ func TestWrapperAroundTheOperator(t *testing.T) {
 	expect.Equal(t, "command", p.Pod.Container.Command, []string{"/manager", "--leader-elect"})
 }
 
+// A test cannot read a script, but a generated operator has no subcommand and so needs only its args.
+func TestScriptAroundAGeneratedOperator(t *testing.T) {
+	dir := newStubProject(t, projectFiles{"hack/scaffold.txtar": "a"})
+	const container = `{name: manager, command: [sh, -c, '. /etc/secrets && exec /manager "$@"', --], args: [--leader-elect]}`
+
+	p, err := Parse(dir, []byte(deploymentWith(container)))
+
+	harness.Must(t, err)
+	expect.Equal(t, "words of the command", len(p.Pod.Container.Command), 0)
+	expect.Equal(t, "args", p.Pod.Container.Args, []string{"--leader-elect"})
+}
+
 // One error has a list item for each obstacle, with its remedy.
 func TestObstaclesOfAMigratedProject(t *testing.T) {
 	const webhookWithoutItsCA = `---
