@@ -53,6 +53,14 @@ func FindFlag(container map[string]any, name string) (found []Occurrence) {
 	return found
 }
 
+// HasFlag reports whether the named flag is among args, with or without a value.
+func HasFlag(args []string, name string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		match := flagSyntax.FindStringSubmatch(arg)
+		return match != nil && match[1] == name
+	})
+}
+
 // Flag returns the last value of the named flag in container, or "" if there is none.
 func Flag(container map[string]any, name string) string {
 	if found := FindFlag(container, name); len(found) > 0 {

@@ -67,6 +67,13 @@ func TestOutput(t *testing.T) {
 		expectMatch(t, text, `The operator is ready.*\nTry in another terminal`, true)
 	})
 
+	t.Run("flags for addresses are overruled with a warning", func(t *testing.T) {
+		text := runUntil(t, dir, newFile(t), applySample, "--metrics-bind-address", "0", "--webhook-port=-1")
+
+		expectMatch(t, text, "Serving webhook server", true)
+		expectMatch(t, text, "Warning: make run ignores --metrics-bind-address, --webhook-port", true)
+	})
+
 	t.Run("Ctrl-C during the start is explained", func(t *testing.T) {
 		out := newFile(t)
 

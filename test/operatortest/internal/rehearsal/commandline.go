@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/wherry-dev/wherry/internal/manifest/workload"
 	"github.com/wherry-dev/wherry/internal/testbuild"
 )
 
@@ -38,6 +39,11 @@ func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err
 	}
 
 	args, env = r.container.CommandLine(r.certDir(), r.options.Log)
+
+	// Package testbuild leaves a disabled webhook server off, but the API server will call this one.
+	if !r.project.Layout.IsMigrated && r.project.HasCalledHooks() && workload.HasFlag(r.options.Args, "webhook-port") {
+		args = append(args, "--webhook-port="+r.ports.webhooks)
+	}
 	return args, slices.Concat(home, env, settings.Environment()), nil
 }
 
