@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kruntime "k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 )
@@ -51,14 +52,21 @@ func TestPlainListIsFinishedItemByItem(t *testing.T) {
 }
 
 // The response is held whole, so a program that has asked to save memory gets small ones.
+// Metadata is never packed, so more requests would gain it nothing.
 func TestKindThatIsPackedOnRequestHasSmallPages(t *testing.T) {
 	type testCase struct {
-		packed *bool
-		want   int64
+		packed  *bool
+		example kruntime.Object
+		want    int64
 	}
-	cases := map[string]testCase{"default": {nil, 5000}, "false": {new(false), 5000}, "true": {new(true), 500}}
+	cases := map[string]testCase{
+		"default":                {want: 5000},
+		"false":                  {packed: new(false), want: 5000},
+		"true":                   {packed: new(true), want: 500},
+		"true, but for metadata": {packed: new(true), example: &metav1.PartialObjectMetadata{}, want: 5000},
+	}
 	runCases(t, cases, func(t *testing.T, tc testCase) {
-		sourceSetup{scope: Scope{Packed: tc.packed}}.run(t, func(t *testing.T, f *fixture) {
+		sourceSetup{example: tc.example, scope: Scope{Packed: tc.packed}}.run(t, func(t *testing.T, f *fixture) {
 			f.answerWith(listAnswer(listVersion))
 
 			must(f.listAll(t.Context(), metav1.ListOptions{Limit: 1}))
