@@ -79,12 +79,12 @@ func run(apiServer, etcd string) (err error) {
 
 	fmt.Printf("\n| %d owners with a Secret child | creation | restart |\n|---|--:|--:|\n", owners)
 	for i, o := range operators {
-		err := printRow(ctx, config, fmt.Sprint("row-", i), o)
+		err := printRow(ctx, config, fmt.Sprint("row-", i), o.name, o.measure)
 		if err != nil {
 			return fmt.Errorf("%s: %w", o.name, err)
 		}
 	}
-	return nil
+	return printRow(ctx, config, "runtime", "controller-runtime, with eight workers and cached Secrets", measureRuntime)
 }
 
 // stockEnvironment returns an environment that runs the two binaries.
@@ -124,8 +124,11 @@ func checkVersion(ctx context.Context, binary, minimum string) error {
 	return nil
 }
 
+// A measurement runs an operator in a namespace, and returns how long it took to reconcile all owners.
+type measurement func(ctx context.Context, config *rest.Config, namespace string) (time.Duration, error)
+
 // printRow creates the owners, and times the operator's first start and a restart.
-func printRow(ctx context.Context, config *rest.Config, namespace string, o operator) error {
+func printRow(ctx context.Context, config *rest.Config, namespace, name string, measure measurement) error {
 	c, err := client.New(config, client.Options{Scheme: workload.Scheme()})
 	if err != nil {
 		return err
@@ -135,7 +138,7 @@ func printRow(ctx context.Context, config *rest.Config, namespace string, o oper
 	}
 
 	measureStart := func() (time.Duration, error) {
-		took, err := o.measure(ctx, config, namespace)
+		took, err := measure(ctx, config, namespace)
 		if err != nil {
 			return 0, err
 		}
@@ -150,7 +153,7 @@ func printRow(ctx context.Context, config *rest.Config, namespace string, o oper
 		return err
 	}
 
-	fmt.Printf("| %s | %.2f s | %.2f s |\n", o.name, creation.Seconds(), restart.Seconds())
+	fmt.Printf("| %s | %.2f s | %.2f s |\n", name, creation.Seconds(), restart.Seconds())
 	return nil
 }
 

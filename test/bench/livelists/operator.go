@@ -5,8 +5,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,32 +34,17 @@ type operator struct {
 
 // measure returns the time from creating a manager until it has reconciled every owner. The first
 // error ends the run.
-func (o operator) measure(ctx context.Context, config *rest.Config, namespace string) (took time.Duration, err error) {
+func (o operator) measure(ctx context.Context, config *rest.Config, namespace string) (time.Duration, error) {
 	options := o.managerOptions(namespace)
-	began := time.Now()
+	ctx, pass := beginPass(ctx)
+	defer pass.stop(nil)
 	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return 0, err
 	}
 
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var mu sync.Mutex
-	done := map[ctrl.Request]bool{}
 	r := reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		if err := o.reconcile(ctx, mgr.GetClient(), req); err != nil {
-			stop(err)
-			return ctrl.Result{}, err
-		}
-
-		mu.Lock()
-		defer mu.Unlock()
-		done[req] = true
-		if len(done) == owners && took == 0 {
-			took = time.Since(began)
-			stop(nil)
-		}
-		return ctrl.Result{}, nil
+		return ctrl.Result{}, pass.record(req.Name, o.reconcile(ctx, mgr.GetClient(), req))
 	})
 
 	b := ctrl.NewControllerManagedBy(mgr).
@@ -76,11 +59,7 @@ func (o operator) measure(ctx context.Context, config *rest.Config, namespace st
 		return 0, err
 	}
 
-	err = mgr.Start(ctx)
-	if took == 0 { // the manager stopped before all owners were done
-		err = errors.Join(err, context.Cause(ctx))
-	}
-	return took, err
+	return pass.result(ctx, mgr.Start(ctx))
 }
 
 func (o operator) managerOptions(namespace string) ctrl.Options {
@@ -127,12 +106,16 @@ func byHand(ctx context.Context, c client.Client, app *workload.App) error {
 		secret.Data = secretOf(app).Data
 		return ctrl.SetControllerReference(app, secret, c.Scheme())
 	})
-	if err != nil {
+	if err != nil || !markReady(app) {
 		return err
 	}
+	return c.Status().Update(ctx, app)
+}
 
+// markReady sets the status of an App whose Secret exists, and reports whether that changed it.
+func markReady(app *workload.App) bool {
 	if app.Status.ObservedGeneration == app.Generation {
-		return nil
+		return false
 	}
 	app.Status.ObservedGeneration = app.Generation
 	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{
@@ -140,5 +123,5 @@ func byHand(ctx context.Context, c client.Client, app *workload.App) error {
 		Status: metav1.ConditionTrue,
 		Reason: "Reconciled",
 	})
-	return c.Status().Update(ctx, app)
+	return true
 }
