@@ -54,6 +54,7 @@ func TestResponseThatIsNoListDoesNotEmptyTheCache(t *testing.T) {
 		"a single object":      `{"kind":"ConfigMap","metadata":{"name":"one","resourceVersion":"9"}}`,
 		"discovery":            `{"kind":"APIResourceList","resources":[]}`,
 		"a list that is cut":   `{"kind":"ConfigMapList","items":[`,
+		"a list and a page":    `{"items":[]}<html>`,
 		"a Status in protobuf": string(status),
 	}, func(t *testing.T, body string) {
 		r := prepare(t, cache.Options{}, configMap("a", "one"))

@@ -4,6 +4,7 @@
 package listwatch
 
 import (
+	"bytes"
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
@@ -24,8 +25,9 @@ var errNoList = errors.New("the response is not a list")
 // The list is never parsed as a whole. JSON decoders stop at a depth of 10,000, and the list adds two
 // levels, so one object that the server has barely accepted would make its whole kind unreadable.
 func splitJSONList(body []byte, itemKind string) (metadata metav1.ListMeta, items [][]byte, err error) {
+	// rawjson only matches brackets and quotes, so each part is checked when it is used.
 	members, isObject := rawjson.ObjectOf(body)
-	if !isObject {
+	if !isObject || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("}")) {
 		return metadata, nil, fmt.Errorf("%w: it is not a complete JSON object with unique names", errNoList)
 	}
 	if text := members.Get([]byte("metadata")); text != nil {
