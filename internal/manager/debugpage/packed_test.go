@@ -52,3 +52,18 @@ func TestPackedCoversAllShards(t *testing.T) {
 		})
 	}
 }
+
+// A few large objects must not make a kind look as if nothing of it were packed.
+func TestPartlyPackedKindShowsItsShareAndTheReasons(t *testing.T) {
+	shardWith := func(number, packed int, reasons string) debugpage.Shard {
+		apps := cache.KindContents{Kind: "App", Form: "typed", Objects: 50, PackedObjects: packed, Packed: reasons == "", NotPacked: reasons}
+		return debugpage.Shard{Number: number, Page: newPage(debugpage.Process{Cache: []cache.KindContents{apps}})}
+	}
+	page := newPage(debugpage.Process{})
+	page.ShowShards(func() []debugpage.Shard {
+		return []debugpage.Shard{shardWith(0, 50, ""), shardWith(1, 40, "mostly text"), shardWith(2, 36, "incompressible; mostly text")}
+	})
+
+	contains(t, words(page, overviewPath), "App 150 84%", "not packed: incompressible; mostly text")
+	contains(t, words(page, "?format=json"), `"packedObjects": 126`, `"notPacked": "incompressible; mostly text"`)
+}

@@ -179,24 +179,35 @@ func cacheSection(now time.Time, kinds []cache.KindContents) section {
 		{title: "Size as sent", width: 12}, {title: "Skipped writes", width: 14}, {title: "Last event", width: 10},
 	}}
 	for _, k := range kinds {
-		packed := "no"
-		if k.Packed {
-			packed = "yes"
-		}
 		lastEvent := "none"
 		if !k.LastEvent.IsZero() {
 			lastEvent = duration.HumanDuration(now.Sub(k.LastEvent)) + " ago"
 		}
 
 		name := strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)")
-		cells := []string{name, fmt.Sprint(k.Objects), packed, size(k.Bytes), fmt.Sprint(k.SkippedWrites), lastEvent}
+		cells := []string{name, fmt.Sprint(k.Objects), packedShare(k), size(k.Bytes), fmt.Sprint(k.SkippedWrites), lastEvent}
 		r := row{problem: k.Error != "", cells: cells}
 		if !k.Synced || k.Error != "" {
 			r.notes = []string{cmp.Or(k.Error, "waits for the first list")}
 		}
+		if k.Objects > 0 && k.NotPacked != "" {
+			r.notes = append(r.notes, "not packed: "+k.NotPacked)
+		}
 		s.rows = append(s.rows, r)
 	}
 	return s
+}
+
+// packedShare returns "yes", "no", or a percentage if only some of a kind's objects are packed.
+func packedShare(k cache.KindContents) string {
+	switch {
+	case k.Packed:
+		return "yes"
+	case k.PackedObjects == 0:
+		return "no"
+	default:
+		return fmt.Sprintf("%d%%", max(1, 100*k.PackedObjects/k.Objects))
+	}
 }
 
 func size(bytes int) string {
