@@ -61,6 +61,7 @@ var dayCaption = fmt.Sprintf("In a day of virtual time, the Deployments of %d re
 // Adjacent rows with the same caption share their columns.
 var rowCaptions = map[string]string{
 	dayRow:            dayCaption,
+	peaksRow:          peaksCaption,
 	bundleRow:         bundleCaption,
 	bundleSettingsRow: bundleCaption,
 }
