@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,6 +42,24 @@ func fill(t testing.TB, c *kubernetes.Clientset, name string, replicas int32) ti
 		}
 		return ""
 	})
+}
+
+// The cluster's own watches must work. If one fails, its reflector lists again after a growing delay,
+// so the cluster still converges, but a pod can wait half a minute for the scheduler.
+func TestWatchesOfTheClusterDoNotFail(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--cluster", "--v", "4")
+
+	fill(t, p.client(t), "web", 2)
+	p.stop(t)
+
+	for line := range strings.Lines(p.stderr.String()) {
+		if strings.Contains(line, "unable to decode watch event") {
+			t.Fatalf("a watch has failed: %s", line)
+		}
+	}
+	if !strings.Contains(p.stderr.String(), "Caches populated") {
+		t.Errorf("the log shows nothing of the reflectors, so it can't show their failures:\n%s", p.stderr)
+	}
 }
 
 func TestClustersComeAndGo(t *testing.T) {
