@@ -58,9 +58,13 @@ func checkDecoding(t *testing.T, data []byte, fill func(*Object, []byte) error, 
 		_, _, _ = o.Decoded()
 		if less := (&Object{Kind: podKind}); err == nil && fill(less, data) == nil && hasSoundMapEntries(less) {
 			less.SetManagedFields(nil)
-			mayKeepThem := less.metadataInJSON && !jsontext.Value(data).IsValid() // it has a duplicate name
-			if err := less.DecodeInto(got); err != nil || len(got.ManagedFields) > 0 && !mayKeepThem {
-				t.Fatalf("%q: without managedFields: %+v, %v", data, got, err)
+			want.ManagedFields = nil
+			err := less.DecodeInto(got)
+			if less.metadataInJSON && !jsontext.Value(data).IsValid() {
+				got.ManagedFields = nil // JSON with a duplicate name keeps them
+			}
+			if err != nil || !apiequality.Semantic.DeepEqual(got, want) {
+				t.Fatalf("%q: without managedFields: %+v, %v; want %+v", data, got, err, want)
 			}
 		}
 		accessors := reflect.ValueOf(o)
