@@ -281,3 +281,33 @@ func TestListsByNamespaceKeepLargeCustomResourcesCompressed(t *testing.T) {
 		}
 	})
 }
+
+// The same holds for small objects, because the program's memory limit may rely on their packing.
+func TestListsByNamespaceKeepAKindThatIsPackedOnRequestCompressed(t *testing.T) {
+	runWithAndWithout(t, "a Go type", func(t *testing.T, typed bool) {
+		const namespaces, each = 50, 5
+		opts := withPodWidgets()
+		opts.DefaultPacked = new(true)
+		r := prepare(t, opts)
+		for n := range namespaces * each {
+			r.server.Put(object(widgetKind, fmt.Sprint("n", n/each), fmt.Sprint(n), templateSpec(n)))
+		}
+		obj, emptyList := ofKind(&unstructured.Unstructured{}, &unstructured.UnstructuredList{}, widgetKind)
+		if typed {
+			obj, emptyList = &podWidget{}, &podWidgetList{}
+		}
+		r.start()
+		r.informer(obj)
+		idle := liveHeapBytes()
+
+		for n := range 2 * namespaces {
+			list := emptyList.DeepCopyObject().(client.ObjectList)
+			r.must(r.cache.List(t.Context(), list, client.InNamespace(fmt.Sprint("n", n/2))))
+		}
+
+		const limit = namespaces * each * 2000 // a decoded object takes at least three times as much
+		if added := liveHeapBytes() - idle; added > limit {
+			t.Errorf("the Lists keep %s, want at most %s", inMiB(added), inMiB(limit))
+		}
+	})
+}

@@ -68,19 +68,19 @@ func TestWhichKindsArePacked(t *testing.T) {
 		evenOnRequest bool
 	}{
 		"built-in":            {kind: podKind},
-		"typed Secret":        {kind: &Kind{secretKind, reflect.TypeFor[*corev1.Secret]()}},
+		"typed Secret":        {kind: &Kind{GroupVersionKind: secretKind, Type: reflect.TypeFor[*corev1.Secret]()}},
 		"custom resource":     {kind: kindOf(&custom{})},
-		"unstructured":        {kind: &Kind{podKind.GroupVersionKind, untypedType}},
+		"unstructured":        {kind: &Kind{GroupVersionKind: podKind.GroupVersionKind, Type: untypedType}},
 		"custom in JSON":      {kind: kindOf(&custom{}), settings: Settings{ContentType: runtime.ContentTypeJSON}},
 		"built-in in JSON":    {kind: podKind, settings: Settings{ContentType: runtime.ContentTypeJSON}, want: configInJSON},
 		"turned off":          {kind: podKind, settings: Settings{Packed: new(false)}, want: turnedOff},
 		"shared reads":        {kind: podKind, settings: Settings{SharedReads: true}, want: sharedReads},
 		"transform":           {kind: podKind, settings: Settings{OwnTransform: true}, want: transformed},
-		"unstructured Secret": {kind: &Kind{secretKind, untypedType}, want: secretData},
+		"unstructured Secret": {kind: &Kind{GroupVersionKind: secretKind, Type: untypedType}, want: secretData},
 		"own decoder":         {kind: kindOf(&holder[jsonRetainer]{}), want: unusualType},
 		"interface":           {kind: kindOf(&holder[any]{}), want: unusualType},
 		"protobuf methods":    {kind: kindOf(&corev1.ConfigMap{}), want: unusualType},
-		"own type for pods":   {kind: &Kind{podKind.GroupVersionKind, reflect.TypeFor[*custom]()}, want: unusualType},
+		"own type for pods":   {kind: &Kind{GroupVersionKind: podKind.GroupVersionKind, Type: reflect.TypeFor[*custom]()}, want: unusualType},
 		"own informer":        {kind: podKind, settings: Settings{OwnInformer: true}, want: ownInformer, evenOnRequest: true},
 		"metadata":            {kind: kindOf(&metav1.PartialObjectMetadata{}), want: onlyMetadata, evenOnRequest: true},
 	}
