@@ -18,6 +18,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/internal/manifest/rbac"
 )
 
 //go:embed files files/templates/_*.tpl
@@ -110,8 +112,8 @@ func (in *installer) facts(marks placeholders) facts {
 // resources. Nothing else in the manifests shows that an operator calls a provider.
 func (in *installer) readsClusterID() bool {
 	for _, role := range in.ofKind("ClusterRole") {
-		for _, rule := range find(role.Object, "rules") {
-			if covers(rule, "resources", "namespaces") && covers(rule, "resourceNames", "kube-system") {
+		for _, rule := range rbac.Rules(role) {
+			if rbac.Allows(rule, "", "namespaces", "get") && slices.Contains(rule.ResourceNames, "kube-system") {
 				return true
 			}
 		}
