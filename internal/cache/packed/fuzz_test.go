@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	corev1 "k8s.io/api/core/v1"
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/labels"
@@ -46,6 +47,7 @@ func checkDecoding(t *testing.T, data []byte, fill func(*Object, []byte) error, 
 		if fill(o, data) != nil {
 			return
 		}
+		isSound := hasSoundMapEntries(o)
 		if compress {
 			o = compressed(o)
 		}
@@ -56,7 +58,7 @@ func checkDecoding(t *testing.T, data []byte, fill func(*Object, []byte) error, 
 			t.Fatalf("%q: decoded %+v, %v; want %+v, %v", data, got, err, want, wantErr)
 		}
 		_, _, _ = o.Decoded()
-		if less := (&Object{Kind: podKind}); err == nil && fill(less, data) == nil && hasSoundMapEntries(less) {
+		if less := (&Object{Kind: podKind}); err == nil && fill(less, data) == nil && isSound {
 			less.SetManagedFields(nil)
 			want.ManagedFields = nil
 			err := less.DecodeInto(got)
@@ -71,7 +73,7 @@ func checkDecoding(t *testing.T, data []byte, fill func(*Object, []byte) error, 
 		for _, name := range []string{"GetUID", "GetLabels", "GetOwnerReferences", "GetAnnotations"} {
 			accessors.MethodByName(name).Call(nil)
 		}
-		if err == nil && o.Labels().Has("app") != labels.Set(want.Labels).Has("app") {
+		if err == nil && isSound && o.Labels().Has("app") != labels.Set(want.Labels).Has("app") {
 			t.Fatalf("%q: Labels and the decoded object disagree on a label", data)
 		}
 	}
@@ -84,8 +86,21 @@ func hasSoundMapEntries(o *Object) bool {
 	sound := true
 	o.eachMetadataField(func(number int, entry []byte) {
 		if number == metaLabels || number == metaAnnotations {
-			sound = sound && eachField(entry, span{0, len(entry)}, func(int, span) bool { return true }) == nil
+			sound = sound && hasOnlyStrings(entry)
 		}
 	})
 	return sound
+}
+
+// hasOnlyStrings reports whether a message consists of complete strings. Kubernetes' decoder reads
+// a key or value as a string, whatever wire type its tag states.
+func hasOnlyStrings(message []byte) bool {
+	for len(message) > 0 {
+		_, wireType, size := protowire.ConsumeField(message)
+		if size < 0 || wireType != protowire.BytesType {
+			return false
+		}
+		message = message[size:]
+	}
+	return true
 }
