@@ -84,8 +84,8 @@ func lateHandlerWithFill(part, all []result) string {
 
 	const objects = 300 // about as many as package crds generates
 	ratio := (handler.Ours + objects*fill.Ours) / (handler.Theirs + objects*fill.Theirs)
-	return fmt.Sprintf("\nThe handler that is added later pays for decoding that controller-runtime has already done while filling its cache. "+
-		"For the fill and the handler together, the ratio of the CPU times is **%.2f**.\n", ratio)
+	return fmt.Sprintf("\nThe handler that is added later pays for decoding that controller-runtime has already done "+
+		"while filling its cache. For the fill and the handler together, the ratio of the CPU times is **%.2f**.\n", ratio)
 }
 
 // tableOf returns the name of the table that shows a row.

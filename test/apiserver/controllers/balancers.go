@@ -49,8 +49,9 @@ func (balancers) EnsureLoadBalancer(_ context.Context, _ string, s *core.Service
 
 	b := clusterIP.As16()
 	externalIP := netip.AddrFrom4([4]byte{198, 18, b[14], b[15]})
+	requestedIP := s.Spec.LoadBalancerIP //nolint:staticcheck // users still set it
 	return &core.LoadBalancerStatus{
-		Ingress: []core.LoadBalancerIngress{{IP: cmp.Or(s.Spec.LoadBalancerIP, externalIP.String())}},
+		Ingress: []core.LoadBalancerIngress{{IP: cmp.Or(requestedIP, externalIP.String())}},
 	}, nil
 }
 
