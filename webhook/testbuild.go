@@ -17,9 +17,12 @@ func (o *Options) adaptToTest() {
 	}
 
 	settings := testbuild.Read()
-	settings.NoteOwnCertificate(filepath.Join(o.CertDir, o.CertName), filepath.Join(o.CertDir, o.KeyName))
-
 	o.Host, o.Port = testbuild.Host, settings.WebhookPort
+	if settings.CertDir == "" {
+		return
+	}
+
+	settings.NoteOwnCertificate(filepath.Join(o.CertDir, o.CertName), filepath.Join(o.CertDir, o.KeyName))
 	o.CertDir, o.CertName, o.KeyName = settings.CertDir, "tls.crt", "tls.key"
 	o.ClientCAName = "" // the test's API server has no client certificate
 }

@@ -83,7 +83,14 @@ func (i *Installer) ensureWebhookCertificate(certificate *unstructured.Unstructu
 			certificate.GetNamespace(), certificate.GetName())
 	}
 
+	i.hasIssuedForWebhooks = true
 	return i.writeCertificate(hosts)
+}
+
+// HasIssuedCertificate reports whether Install has issued the webhooks' certificate in place of
+// cert-manager. If so, the operator must serve the files in CertDir.
+func (i *Installer) HasIssuedCertificate() bool {
+	return i.hasIssuedForWebhooks
 }
 
 // ensureMountedCertificate writes a certificate if the operator's pod mounts one that no webhook

@@ -24,11 +24,15 @@ func (r *Rehearsal) localCommandLine(kubeconfig string) (args, env []string, err
 	settings := testbuild.Settings{
 		Server:      r.Config.Host,
 		Namespace:   r.project.Pod.Namespace,
-		CertDir:     r.certDir(),
 		ProbePort:   r.ports.probes,
 		MetricsPort: r.ports.metrics,
 		WebhookPort: webhookPort,
 		Interactive: r.options.Interactive,
+	}
+
+	// A generated operator may get its certificate from elsewhere, as it does under OLM.
+	if r.project.Layout.IsMigrated || r.installer.HasIssuedCertificate() {
+		settings.CertDir = r.certDir()
 	}
 
 	var home []string
