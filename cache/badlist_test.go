@@ -55,6 +55,7 @@ func TestResponseThatIsNoListDoesNotEmptyTheCache(t *testing.T) {
 		"discovery":            `{"kind":"APIResourceList","resources":[]}`,
 		"a list that is cut":   `{"kind":"ConfigMapList","items":[`,
 		"a list and a page":    `{"items":[]}<html>`,
+		"a list and a message": `{"items":[]}{"message":"please log in"}`,
 		"a Status in protobuf": string(status),
 	}, func(t *testing.T, body string) {
 		r := prepare(t, cache.Options{}, configMap("a", "one"))

@@ -4,7 +4,6 @@
 package listwatch
 
 import (
-	"bytes"
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
@@ -27,7 +26,7 @@ var errNoList = errors.New("the response is not a list")
 func splitJSONList(body []byte, itemKind string) (metadata metav1.ListMeta, items [][]byte, err error) {
 	// rawjson only matches brackets and quotes, so each part is checked when it is used.
 	members, isObject := rawjson.ObjectOf(body)
-	if !isObject || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("}")) {
+	if !isObject {
 		return metadata, nil, fmt.Errorf("%w: it is not a complete JSON object with unique names", errNoList)
 	}
 	if text := members.Get([]byte("metadata")); text != nil {
