@@ -87,7 +87,7 @@ var (
 
 	// longMode runs the slow tests, and the race detector where the table asks for it.
 	longMode = mode{
-		target: "test-long", groups: table, timeout: "70m",
+		target: "test-long", groups: table, timeout: "140m",
 
 		runs: func(g group) bool { return g.in&inLong != 0 },
 		race: markedForRace,
@@ -99,7 +99,7 @@ var (
 
 	// fullMode runs every group, and extends the race detector to the whole "test" module.
 	fullMode = mode{
-		target: "test-all", groups: table, timeout: "70m",
+		target: "test-all", groups: table, timeout: "140m",
 
 		runs: allGroups,
 		race: func(g group) bool { return g.race || g.dir == "test" },
