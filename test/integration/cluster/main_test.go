@@ -39,6 +39,7 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
+	// Some tests run the shell blocks of a page.
 	if err := kubetools.Kubectl(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -46,10 +47,6 @@ func run(m *testing.M) int {
 
 	env = &envtest.Environment{Cluster: true}
 	return harness.Run(m, env, func(config *rest.Config) (err error) {
-		// Some tests run the shell blocks of a page.
-		if err := kubetools.Kubectl(); err != nil {
-			return err
-		}
 		if c, err = client.New(config, client.Options{}); err != nil {
 			return err
 		}
